@@ -128,7 +128,7 @@ internal sealed class ClientTurn(
         if (subject != _awaited)
         {
             _awaited = subject;
-            reporter.Progress(Waits ? $"Waiting for {subject}. -overlap skips this wait" : $"Waiting for {subject}");
+            reporter.Waiting(Waits ? $"Waiting for {subject}. -overlap skips this wait" : $"Waiting for {subject}");
         }
 
         _own = _own with { WaitsFor = subject };

@@ -78,7 +78,7 @@ internal sealed class HeldNodes(
         }
 
         string names = NameList.Of(added.ConvertAll(static one => one.Name));
-        reporter.Progress(first.Earlier is null ? "Waiting " + health.Describe(names) : $"Checking {names} again");
+        reporter.Waiting(first.Earlier is null ? "Waiting " + health.Describe(names) : $"Checking {names} again");
         added.ForEach(one => one.BegunAt = now);
         _remindAt = now + _reminderInterval;
         _tryAt = now;
@@ -197,7 +197,7 @@ internal sealed class HeldNodes(
         if (options.Target.IsDeploy && line.Length > 0 && line != node.ShownLine)
         {
             node.ShownLine = line;
-            reporter.Progress($"{node.Name}: the check fails so far: {line}");
+            reporter.Waiting($"{node.Name}: the check fails so far: {line}");
         }
     }
 
@@ -285,7 +285,7 @@ internal sealed class HeldNodes(
         _remindAt = now + _reminderInterval;
         foreach (IGrouping<string, HeldNode> same in Held.GroupBy(static one => one.Status))
         {
-            reporter.Progress($"{NameList.Of(same.Select(static one => one.Name).ToList())}: waiting: {same.Key}");
+            reporter.Waiting($"{NameList.Of(same.Select(static one => one.Name).ToList())}: waiting: {same.Key}");
         }
     }
 
@@ -309,12 +309,12 @@ internal sealed class HeldNodes(
 
         if (!IsBack(node))
         {
-            reporter.Progress($"{node.Name}: already has this version");
+            reporter.Detail($"{node.Name}: already has this version");
         }
 
         if (health.Check.Length > 0)
         {
-            reporter.Progress($"{node.Name}: check passed after {Text(now - (node.ReturnedAt ?? node.BegunAt))}");
+            reporter.Detail($"{node.Name}: check passed after {Text(now - (node.ReturnedAt ?? node.BegunAt))}");
         }
 
         End(node, [.. node.Report.Results.Where(static one => !one.IsVerdict && !one.IsCutOff)]);
@@ -342,6 +342,7 @@ internal sealed class HeldNodes(
     {
         Invariant.Holds(servers.Of(node.Name).Check == node, "a wait has one verdict");
         servers.Of(node.Name).Check = null;
+        servers.Of(node.Name).CheckedIn = node.Batch;
         outcome.Add(node.Name, new(RunState.Ended, results) { Signer = node.Report.Signer });
         reporter.Checked(node.Name, node.IsCutOff);
     }

@@ -62,8 +62,9 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
     /// <summary>The command that runs once before the batches; empty for none.</summary>
     public string Before => RepeatsKept ? "" : _wanted!.Before;
 
-    /// <summary>The time since the command's start, in words; null if the host does not tell it.</summary>
-    public Func<string>? Elapsed { get; init; }
+    /// <summary>The selected members that are down, and expected back.</summary>
+    public List<string> Down => _members.FindAll(new TargetSelection(Target).Matches)
+        .FindAll(static member => !IsAlive(member) && member.IsExpected).ConvertAll(NameOf);
 
     /// <summary>The record may have left the client, so a lost connection does not mean a failure.</summary>
     public bool MayHaveKept { get; private set; }
@@ -81,7 +82,7 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
     public bool NeedsFailureReport => status is { IsDeploy: true, IsUnfinished: false, Versions: [_, { } before, ..] }
         && status.UndoSerial == before.Serial;
 
-    private bool RepeatsKept =>
+    public bool RepeatsKept =>
         status?.Record is { } kept && ContentHash.OfVersion(kept) == ContentHash.OfVersion(Version);
 
     /// <summary>
@@ -248,7 +249,12 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
             yield return new NestedSteps(SignAgain(before));
         }
 
-        ReportKept();
+        if (After is { IsDeploy: true, HoldersText: { } holders })
+        {
+            // A rollback brings no new files, and has no such flag.
+            Action<string> report = _wanted.Restored is null ? reporter.Progress : reporter.Detail;
+            report(holders + ". For a secret, use -spare-copies=false");
+        }
     }
 
     /// <summary>Finds out who runs what after the batches have failed, or after a trial.</summary>
@@ -480,37 +486,5 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
 
             yield return new SleepStep(_tagPollInterval);
         }
-    }
-
-    private void ReportKept()
-    {
-        if (After is { IsDeploy: true, HoldersText: { } holders })
-        {
-            reporter.Progress(holders + ". For a secret, use -spare-copies=false");
-        }
-
-        string text = $"Kept {name} {KeptEntry.LabelOf(Version)}. New nodes run it when they join.";
-        if (Elapsed is not null && Target.IsDeploy)
-        {
-            text += $" Took {Elapsed()}.";
-        }
-
-        List<RpcMember> selected = _members.FindAll(new TargetSelection(Target).Matches);
-        if (selected.FindAll(static member => !IsAlive(member) && member.IsExpected) is [_, ..] down)
-        {
-            text += " Down: " + NameList.Of(down.ConvertAll(static one => one.Name));
-        }
-
-        if (After?.Nodes.FindAll(static node => node.State is KeptNode.Pending or KeptNode.Failed) is [_, ..] late)
-        {
-            text += " Still to install it: " + NameList.Of(late.ConvertAll(static node => node.Name));
-        }
-
-        if (After?.Nodes.FindAll(static node => node.State == KeptNode.NoHandler) is [_, ..] idle)
-        {
-            text += " Selected, but without a handler: " + NameList.Of(idle.ConvertAll(static node => node.Name));
-        }
-
-        reporter.Progress(text);
     }
 }

@@ -62,7 +62,7 @@ internal sealed class KeptReview(IProgressReporter reporter, KeptStatus? status,
     {
         if (ReplacedBy(version) is { } kept)
         {
-            reporter.Progress($"Deploying {version.Name} {KeptEntry.LabelOf(version)} in place of {kept.Label}");
+            reporter.Detail($"Deploying {version.Name} {KeptEntry.LabelOf(version)} in place of {kept.Label}");
         }
     }
 

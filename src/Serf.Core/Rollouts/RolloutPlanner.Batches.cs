@@ -113,7 +113,8 @@ internal sealed partial class RolloutPlanner
 
         int number = _begunBatchCount + 1;
         int laterCount = Divide([.. Rest.Except(batch)], room).Count;
-        _reporter.Progress($"Batch {number} of {number + laterCount}: {NameList.Of(NamesOf(batch))}");
+        _reporter.Detail($"Batch {number} of {number + laterCount}: {NameList.Of(NamesOf(batch))}");
+        _reporter.BatchBegins(MembersOf(batch), number, number + laterCount);
     }
 
     // A failure of another name may also have taken a server out of its load balancer.

@@ -46,7 +46,8 @@ internal sealed partial class RolloutPlanner
         EventTarget target =
             EventTarget.Of([member.Name], [BeforeMark.Of(_options.Name)]).With(_options.Target.Command!);
         BeforeStep before = new(member, _options.Target.Files is { } files ? target.With(files) : target);
-        _reporter.Progress($"Running -before on {node}");
+        _reporter.Detail($"Running -before on {node}");
+        Before = before;
         yield return before;
 
         _rivals.RecordSent(before.Id);

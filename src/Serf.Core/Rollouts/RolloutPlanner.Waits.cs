@@ -27,7 +27,7 @@ internal sealed partial class RolloutPlanner
             || _servers.All.Exists(static one => one.Batch is not null && (one.HasSucceeded || !BatchRule.IsFree(one)));
         if (_begunBatchCount > 0 && _options.Pause > TimeSpan.Zero && hasChanged)
         {
-            _reporter.Progress($"Pausing for {GoDuration.ToText(_options.Pause)} before the next batch");
+            _reporter.Waiting($"Pausing for {GoDuration.ToText(_options.Pause)} before the next batch");
             yield return new SleepStep(_options.Pause);
             yield return Do(Review(updates: true));
             yield return Do(CheckAgain());
@@ -110,7 +110,7 @@ internal sealed partial class RolloutPlanner
         List<ServerProgress> open = servers.FindAll(static one => one.Batch is not null);
         if (waits && open.Count > 0)
         {
-            _reporter.Progress("Waiting for nodes of earlier batches to finish: " + NameList.Of(NamesOf(open)));
+            _reporter.Waiting("Waiting for nodes of earlier batches to finish: " + NameList.Of(NamesOf(open)));
         }
 
         foreach (EventId id in open.Select(static one => one.Batch!.Id).Distinct().ToList())

@@ -97,6 +97,9 @@ internal sealed partial class RolloutPlanner
         }
     }
 
+    /// <summary>The run of <c>-before</c>; null unless it may have been sent.</summary>
+    public BeforeStep? Before { get; private set; }
+
     /// <summary>The batches that were sent, in their order.</summary>
     public List<EventId> Batches { get; } = [];
 
@@ -147,6 +150,11 @@ internal sealed partial class RolloutPlanner
             _ => default,
         });
         StopFor(StopReason.Abandoned);
+        if (!mayHaveSent && Before is { Id.Time: 0 })
+        {
+            Before = null;
+        }
+
         if (mayHaveSent || !_isSending)
         {
             CloseBatch();
@@ -156,9 +164,16 @@ internal sealed partial class RolloutPlanner
     /// <summary>The node's result is still open, whatever its last report says.</summary>
     public bool IsHeld(string node) => _servers.Of(node) is { IsPending: true } or { Stage: ServerStage.Blocked };
 
+    public ServerProgress ProgressOf(string node) => _servers.Of(node);
+
     /// <summary>Takes a node's last report after the user has stopped its command.</summary>
     public void TakeStopped(string node, EventReport report)
     {
+        if (_step is BeforeStep before && MemberSelection.NameOf(before.Member) == node)
+        {
+            before.Report = report;
+        }
+
         bool lacksResult = _servers.Of(node) is { Report.IsFinal: false, Check: null };
         if (report.State != RunState.Ended || !lacksResult)
         {
@@ -218,6 +233,8 @@ internal sealed partial class RolloutPlanner
         {
             yield break;
         }
+
+        _reporter.Planned(RestMembers, _rule.Size);
 
         // The nodes of an earlier part may still owe their checks.
         yield return Do(AwaitVerdicts());

@@ -113,6 +113,9 @@ internal sealed class ServerProgress(string name, EventOutcome outcome)
     /// <summary>The wait for its return and its check; null for none.</summary>
     public HeldNode? Check { get; set; }
 
+    /// <summary>The event of the last such wait that has ended; null for none.</summary>
+    public EventId? CheckedIn { get; set; }
+
     /// <summary>Null for none.</summary>
     public EventReport? Report => outcome.Reports.GetValueOrDefault(name);
 

@@ -81,7 +81,7 @@ internal sealed class VersionChoice(KeptStatus status, Predicate<UserEvent>? isO
 
         EventTarget target = FiltersOf(version, members);
         WantedVersion wanted = Prepare(version, target, isRollback: !isKept || version.Serial == status.UndoSerial);
-        reporter.Progress($"Rolling {status.Name} back to {status.NameOf(version)}");
+        reporter.Detail($"Rolling {status.Name} back to {status.NameOf(version)}");
         MentionStranded(target, members);
         if (name is null && isKept && status.IsUniform)
         {

@@ -5,6 +5,7 @@ using Serf.Agent.Invites;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
+using Serf.Cli.Rollouts;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
@@ -12,7 +13,7 @@ using Serf.Rpc.Protocol;
 namespace Serf.Cli;
 
 /// <summary>A command's streams and environment. Tests replace them to run commands in-process.</summary>
-internal sealed class CliContext
+internal sealed record CliContext
 {
     public Stream Input { get; init; } = Stream.Null;
 
@@ -40,6 +41,12 @@ internal sealed class CliContext
 
     /// <summary>Whether stderr goes to another place than stdout; null if the system does not tell.</summary>
     public bool? IsErrorApart { get; init; } = false;
+
+    /// <summary>The short view of a deploy in a terminal; null if the command prints a full log.</summary>
+    public RolloutScreen? Screen { get; set; }
+
+    /// <summary>Prints to stderr what a log needs, and a <see cref="Screen"/> leaves out.</summary>
+    public void Log(string text) => Error.Write(Screen is null ? text : "");
 
     /// <summary>Prints a fatal error: to stdout, as HashiCorp Serf does, and to stderr if that is elsewhere.</summary>
     public void Fail(string text)

@@ -160,6 +160,7 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
         RpcClient client = Join(context, "Error deploying: ", _patience);
         ByteString name = ByteString.FromText(Flags.Arguments[0]);
         KeptRollout kept = ReadKept(context, client, name);
+        ChooseView(context, kept);
         kept.RollsBack = _autoRollback.Value;
         EventTarget target = kept.Planner.WithKeptFilters(
             _target.Read(client.MembersOfCluster()), HasCommand ? null : Flags.Arguments[1]);
@@ -189,13 +190,18 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
                 restored = Undo(ReadKept(context, client, name), rollout);
             }
 
+            if (hasVerdict)
+            {
+                Verdicts.Print();
+            }
+
             return status;
         }
         finally
         {
             if (_autoRollback.Value && !hasVerdict && rollout.Serial != 0)
             {
-                context.Error.Write("No rollback: the deploy has ended without a verdict. See 'serf kept'\n");
+                context.Error.Write("No rollback: the deploy has not run to its end\n");
             }
 
             if (_autoRollback.Value && status != 0 && rollout is { IsJson: true, Serial: not 0 })
@@ -271,6 +277,7 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
     /// <returns>The version to which all nodes are back; null for none.</returns>
     private string? Undo(KeptRollout kept, VersionRollout rollout)
     {
+        Verdicts.LogFailure();
         if (VersionChoice.AfterFailure(kept.Status, rollout.Serial, kept) is not { } version)
         {
             return null;
@@ -278,6 +285,7 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
 
         // The nodes that the deploy has not reached stay as they are.
         VersionFlags.IsForced.Value = false;
+        Verdicts.BeginRollback();
         _ = rollout.RollBack(kept, version, _key);
         return kept.Planner.HasSucceeded ? version : null;
     }

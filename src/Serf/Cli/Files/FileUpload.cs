@@ -117,8 +117,8 @@ internal sealed class FileUpload : IDisposable
             }
 
             string size = FileManifest.SizeText(Manifest.Size);
-            _context.Error.Write(Erase()
-                + (missing.Length > 0 ? $"Uploaded {Manifest}, {size}\n" : $"The agent already has {Manifest}\n"));
+            _context.Error.Write(Erase());
+            _context.Log(missing.Length > 0 ? $"Uploaded {Manifest}, {size}\n" : $"The agent already has {Manifest}\n");
         }
         catch (RpcClientException exception) when (exception.Message == FileStore.WrongPiece)
         {

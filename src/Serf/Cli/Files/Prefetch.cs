@@ -25,6 +25,7 @@ internal static class Prefetch
     {
         FetchProgress progress = new(manifest?.Size ?? 0);
         string erase = context.IsTerminal ? "\r\x1b[K" : "";
+        context.Screen?.Wait("Waiting for the servers to fetch the files");
         follow.Id = publish(target.With(EventFiles.ToFetch(target.Files!.Id)));
         client.ReadReports(follow, (node, report) =>
         {
@@ -45,7 +46,7 @@ internal static class Prefetch
             }
         }
 
-        context.Error.Write(Summary(manifest, reports) + "\n");
+        context.Log(Summary(manifest, reports) + "\n");
     }
 
     private static string Summary(FileManifest? manifest, TransferReports reports)

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
+using Serf.Cli.Rollouts;
 using Serf.Cli.Run;
 using Serf.Cli.Signing;
 using Serf.Cluster.Kept;
@@ -18,7 +19,10 @@ internal abstract class KeptClientCommand(FlagSet flags, string name) : ClientCo
     protected const string FirstDeployAdvice =
         "nothing is deployed. To deploy, run: serf deploy -file=deploy.sh NAME VERSION -- sh deploy.sh";
 
-    private readonly List<string> _lastLines = [];
+    // Null unless all output goes to a terminal.
+    private LiveLine? _live;
+
+    protected VerdictPrinter Verdicts { get; private set; } = null!;
 
     protected VersionFlags VersionFlags { get; } = new(flags);
 
@@ -26,8 +30,15 @@ internal abstract class KeptClientCommand(FlagSet flags, string name) : ClientCo
 
     public override int Run(ReadOnlySpan<string> arguments, CliContext context)
     {
+        if (context is { IsTerminal: true, IsErrorTerminal: true } && context.Environment("TERM") != "dumb")
+        {
+            _live = new LiveLine(context.Error);
+            context = context with { Output = _live.Above(context.Output), Error = _live.Above(context.Error) };
+        }
+
+        Verdicts = new VerdictPrinter(context);
         int status = base.Run(arguments, context);
-        _lastLines.ForEach(line => context.Error.Write(VisibleText.Of(line) + "\n"));
+        Verdicts.Print();
         return status;
     }
 
@@ -47,7 +58,17 @@ internal abstract class KeptClientCommand(FlagSet flags, string name) : ClientCo
 
     /// <summary>Reads what the agent knows of the name.</summary>
     protected KeptRollout ReadKept(CliContext context, RpcClient client, ByteString keptName) =>
-        new(context, client, VersionFlags.Sign, keptName) { LastLines = _lastLines };
+        new(context, client, VersionFlags.Sign, keptName) { Verdicts = Verdicts };
+
+    /// <summary>A terminal gets the short view, except for a kept event, whose handlers have a line each.</summary>
+    protected void ChooseView(CliContext context, KeptRollout kept)
+    {
+        bool isEvent = kept.Status?.Record is { IsDeploy: false };
+        if (_live is not null && !isEvent && !IsJson(VersionFlags.Format) && !VersionFlags.IsDryRun.Value)
+        {
+            context.Screen = new RolloutScreen(context, _live);
+        }
+    }
 
     /// <summary>Connects, and waits until the agent has joined its cluster.</summary>
     protected RpcClient Join(CliContext context, string failure, TimeSpan timeout)
@@ -75,6 +96,7 @@ internal abstract class KeptClientCommand(FlagSet flags, string name) : ClientCo
         RpcClient client = Join(context, "Error rolling back: ", timeout);
         KeptStatus status = FindName(client.Kept(), keptName);
         KeptRollout kept = ReadKept(context, client, status.Name);
+        ChooseView(context, kept);
         VersionFlags.Sign.IsRequired = status.IsDeploy;
         using SigningKey? key = VersionFlags.IsDryRun.Value ? null : kept.OpenKey();
         return NewRollout(context, client, timeout).RollBack(kept, version, key);

@@ -13,6 +13,7 @@ using Serf.Cluster;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
 using Serf.Linux.Interop;
+using Serf.Linux.Runtime;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rollouts;
@@ -31,16 +32,13 @@ internal sealed class KeptRollout : IProgressReporter
     private readonly RpcClient _client;
     private readonly SignFlag _sign;
     private readonly ByteString _cluster;
+    private readonly long _start = Environment.TickCount64;
 
     /// <summary>Reads what the agent knows of the name.</summary>
     public KeptRollout(CliContext context, RpcClient client, SignFlag sign, ByteString name)
     {
         (_context, _client, _sign) = (context, client, sign);
-        long start = Environment.TickCount64;
-        Planner = new KeptPlanner(name, client.Kept(out _cluster).Find(one => one.Name == name), this)
-        {
-            Elapsed = () => GoDuration.ToText(TimeSpan.FromMilliseconds((Environment.TickCount64 - start) / 100 * 100)),
-        };
+        Planner = new KeptPlanner(name, client.Kept(out _cluster).Find(one => one.Name == name), this);
     }
 
     public KeptPlanner Planner { get; }
@@ -48,10 +46,10 @@ internal sealed class KeptRollout : IProgressReporter
     /// <inheritdoc cref="KeptPlanner.Status"/>
     public KeptStatus? Status => Planner.Status;
 
-    /// <summary>Takes the lines that must follow the command's error; null to print them at once.</summary>
-    public List<string>? LastLines { get; init; }
+    /// <summary>Takes the verdict; null to print it at once.</summary>
+    public VerdictPrinter? Verdicts { get; init; }
 
-    /// <summary>The caller rolls back after a failure, so the user needs no command for that.</summary>
+    /// <summary>The caller is to roll back after a failure. One that leaves nothing to undo resets this.</summary>
     public bool RollsBack { get; set; }
 
     /// <inheritdoc cref="KeptPlanner.GuardOf" path="/returns"/>
@@ -101,49 +99,53 @@ internal sealed class KeptRollout : IProgressReporter
     /// <returns>The exit code.</returns>
     public int Run(Rollout rollout, FollowRunsRequest follow, NextCommands next)
     {
-        if (Planner.IsRepair)
-        {
-            return rollout.Run();
-        }
-
-        int status;
+        RolloutEnd end = RolloutEnd.Stopped;
+        rollout.RepeatsKept = Planner.RepeatsKept;
+        _context.Screen?.Begin(Planner.Version, Heading(), isFirst: Status is null);
         try
         {
             string note = Planner.IsTrial ? "a trial, so the version is not kept" : "";
-            status = rollout.Run(() => Keep(rollout, follow), note);
+            int status = rollout.Run(() => Keep(rollout, follow), note);
+            if (Planner.HasKept)
+            {
+                return new KeptAftermath(Planner.After, next).Stranded() is null ? status : 1;
+            }
+
+            end = EndWithoutRecord(rollout, status);
+            return status;
         }
         catch (RpcClientException exception) when (Planner.HasSucceeded)
         {
-            Print($"Kept {Planner.Name} {KeptEntry.LabelOf(Planner.Version)}, and then: {exception.Message}");
+            Print($"Warning: after the version was kept: {exception.Message}");
             return 0;
         }
-        catch (RpcClientException exception) when (exception.IsAway || _client.IsInterrupted)
+        finally
         {
-            ExplainLoss(rollout, Planner.Version, next);
-            throw;
+            Conclude(end, rollout, next);
+        }
+    }
+
+    /// <summary>Gives the verdict.</summary>
+    /// <param name="end">Holds unless a record was sent.</param>
+    /// <param name="rollout">Null if it has not come to the batches.</param>
+    public void Conclude(RolloutEnd end, Rollout? rollout, NextCommands next)
+    {
+        if (Planner.HasKept)
+        {
+            end = Planner.HasSucceeded ? RolloutEnd.Kept : RolloutEnd.KeptWithoutSick;
+        }
+        else if (Planner.MayHaveKept)
+        {
+            end = RolloutEnd.MayBeKept;
         }
 
-        if (status != 0 && Planner.HasKept)
+        _context.Screen?.Wait("");
+        VerdictPrinter printer = Verdicts ?? new(_context);
+        printer.Take(new(FactsOf(end, rollout), next, _context.Screen is null ? null : Terminal.Size.Columns));
+        if (Verdicts is null)
         {
-            KeptAftermath.OfSick(Planner.Version, rollout.Planner, next).ForEach(Print);
-            _ = ReportStranded(Planner.After, next);
-            return status;
+            printer.Print();
         }
-
-        if (status != 0)
-        {
-            ExplainFailure(rollout, Planner.Version, next);
-            return status;
-        }
-
-        if (Planner.IsTrial)
-        {
-            Print(new KeptAftermath(Planner.After ?? Status, next).OfTrial(Planner.Version, rollout.Succeeded));
-            Print($"Took {Planner.Elapsed!()}.");
-            return 0;
-        }
-
-        return ReportStranded(Planner.After, next);
     }
 
     /// <summary>Names the nodes that a rollback has left out.</summary>
@@ -162,6 +164,8 @@ internal sealed class KeptRollout : IProgressReporter
     void IProgressReporter.Progress(string text) => Print(text);
 
     void IProgressReporter.Hint(string text) => Hint.Write(_context, VisibleText.Of(text));
+
+    void IProgressReporter.Detail(string text) => _context.Log(VisibleText.Of(text) + "\n");
 
     private static T Decide<T>(Func<T> decide)
     {
@@ -189,6 +193,7 @@ internal sealed class KeptRollout : IProgressReporter
 
     private void Keep(Rollout rollout, FollowRunsRequest follow)
     {
+        _context.Screen?.Wait("Waiting for the servers to confirm the version");
         try
         {
             DoSteps(Planner.Keep(rollout.Planner), follow);
@@ -265,90 +270,76 @@ internal sealed class KeptRollout : IProgressReporter
         }
     }
 
-    private void ExplainFailure(Rollout rollout, UserEvent version, NextCommands next)
+    private string Heading()
     {
-        string label = KeptEntry.LabelOf(version);
-        if (version.Details is { IsRollback: true } && rollout is { HasSentBatch: false, Failed: [_, ..] })
+        string label = KeptEntry.LabelOf(Planner.Version);
+        if (Planner.Target.Details is { IsRollback: true })
         {
-            KeptAftermath.CausesOf(rollout.Planner, rollout.Failed).ForEach(Print);
-            Print($"No node has changed. If no live node has the files of {label}, start one that has them, or deploy "
-                + $"{label} again with its files");
-            return;
+            return $"Rolling {Planner.Name} back to {label}";
         }
 
-        if (rollout.Planner.Stop is { Reason: StopReason.BeforeFailed })
+        string heading = $"{(Planner.IsTrial ? "Trying" : "Deploying")} {Planner.Name} {label}";
+        if (Planner.RepeatsKept)
         {
-            ExplainFailedBefore(rollout, version, next);
-            return;
+            return heading + " again";
         }
 
-        if (StatusAfter(rollout) is not { } status)
-        {
-            ExplainLoss(rollout, version, next);
-            return;
-        }
-
-        List<string> broken = [.. rollout.Failed, .. rollout.Open];
-        int soundCount = rollout.Succeeded.Count + rollout.Planner.UnbegunCount;
-        if (status.Serial <= version.Keep!.Serial && broken.Count > 0 && soundCount > 0)
-        {
-            KeptAftermath.CausesOf(rollout.Planner, broken).ForEach(Print);
-            Print($"To go on in spite of a broken node, add -expect={soundCount}");
-        }
-
-        KeptAftermath aftermath = new(status, next);
-        Print(aftermath.FailureOf(version, rollout.Failed));
-        if (!RollsBack)
-        {
-            aftermath.AdviceOn(version).ForEach(Print);
-        }
+        return Status?.Versions is [{ } kept, ..] ? $"{heading} in place of {kept.Label}" : heading;
     }
 
-    private void ExplainFailedBefore(Rollout rollout, UserEvent version, NextCommands next)
+    private RolloutEnd EndWithoutRecord(Rollout rollout, int status)
     {
-        Print("No node has changed. Mend the cause, and repeat the command, which runs -before again");
-        if (StatusAfter(rollout) is not { } after || !VersionChoice.InheritsChanges(Status, after))
+        if (status == 0 && Planner.IsTrial)
         {
-            RollsBack = false;
-            return;
+            return RolloutEnd.TrialPassed;
         }
 
-        Print($"But another rollout of {Planner.Name} has reached some nodes, and has not finished");
-        if (!RollsBack)
+        Survey(rollout);
+        StopReason? stop = rollout.Planner.Stop?.Reason;
+        if (stop == StopReason.BeforeFailed)
         {
-            new KeptAftermath(after, next).AdviceOn(version).ForEach(Print);
+            RollsBack &= Planner.After is { } after && VersionChoice.InheritsChanges(Status, after);
         }
+
+        if (status == 0)
+        {
+            return RolloutEnd.Repaired;
+        }
+
+        return stop is StopReason.Abandoned or StopReason.AgentLost ? RolloutEnd.Stopped : RolloutEnd.Failed;
     }
 
-    /// <returns>Null if the agent cannot be asked.</returns>
-    private KeptStatus? StatusAfter(Rollout rollout)
+    private void Survey(Rollout rollout)
     {
         if (_client.IsInterrupted)
         {
-            return null;
+            return;
         }
 
         try
         {
             DoSteps(Planner.SurveyFailure(rollout.Planner));
-            return Planner.After;
         }
         catch (RpcClientException)
         {
-            return null;
+            // The verdict then says what was last known.
         }
     }
 
-    private void ExplainLoss(Rollout rollout, UserEvent version, NextCommands next)
+    private RolloutFacts FactsOf(RolloutEnd end, Rollout? rollout)
     {
-        if (!rollout.HasBegun)
+        RolloutFacts facts = new(end, Planner.Version, Status, Planner.After);
+        return rollout is not { HasBegun: true } ? facts : facts with
         {
-            return;
-        }
-
-        KeptAftermath aftermath = new(Status, next);
-        List<string> lines = [aftermath.LastKnownOf(Planner, rollout), .. aftermath.AdviceOn(version)];
-        lines.ForEach(LastLines is null ? Print : LastLines.Add);
+            Succeeded = rollout.Planner.Succeeded,
+            Failures = rollout.Failures,
+            UnbegunCount = rollout.Planner.UnbegunCount,
+            Down = Planner.Down,
+            Stop = rollout.Planner.Stop?.Reason,
+            Explanation = rollout.Explanation,
+            Migration = rollout.Planner.Before,
+            Elapsed = GoDuration.ToText(TimeSpan.FromMilliseconds((Environment.TickCount64 - _start) / 100 * 100)),
+        };
     }
 
     private void Print(string text) => _context.Error.Write(VisibleText.Of(text) + "\n");

@@ -59,7 +59,16 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
             return Preview(kept.Planner, request, selection, version, upload);
         }
 
-        kept.Begin(upload);
+        try
+        {
+            kept.Begin(upload);
+        }
+        catch (Exception exception) when (exception is CommandException or RpcClientException)
+        {
+            kept.Conclude(RolloutEnd.Stopped, rollout: null, Next);
+            throw;
+        }
+
         Serial = target.Keep!.Serial;
         return target.IsDeploy
             ? RunCommands(kept, request, selection, version, upload)

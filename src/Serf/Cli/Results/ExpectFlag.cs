@@ -22,9 +22,15 @@ internal static class ExpectFlag
     /// <returns>The exit code.</returns>
     public static int Conclude(CliContext context, EventOutcome outcome, string? name, bool isQuery = false)
     {
-        OutcomeVerdict verdict = outcome.Verdict;
+        context.Error.Write(ErrorOf(outcome, name, isQuery) is { } error ? $"Error: {VisibleText.Of(error)}\n" : "");
+        return outcome.Verdict == OutcomeVerdict.Success ? 0 : 1;
+    }
+
+    /// <returns>What the summary line does not show; null for nothing.</returns>
+    public static string? ErrorOf(EventOutcome outcome, string? name, bool isQuery)
+    {
         int needed = outcome.Expectation.NeededOf(outcome.CountedCount);
-        string? error = verdict switch
+        return outcome.Verdict switch
         {
             OutcomeVerdict.TooFew when outcome.SucceededCount >= needed => "the item is not finished",
             OutcomeVerdict.TooFew when outcome.Reports.Values
@@ -40,8 +46,6 @@ internal static class ExpectFlag
                 "no live node has a result: the job may be cancelled or expired; see 'serf history'",
             _ => null,
         };
-        context.Error.Write(error is null ? "" : $"Error: {VisibleText.Of(error)}\n");
-        return verdict == OutcomeVerdict.Success ? 0 : 1;
     }
 
     /// <summary>Explains the counted nodes that have failed because they are missing, or have a wrong clock.</summary>

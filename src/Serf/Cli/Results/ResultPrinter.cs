@@ -305,6 +305,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
 
         if (Style.TryDescribe(node, report, hasDuration: Output?.IsGrouped != true, out string? status))
         {
+            context.Screen?.ShowResult(node, report, status);
             PrintStatus(node, status);
             return;
         }
@@ -338,13 +339,13 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
         else if (status is not null)
         {
             context.Output.Write(_erase);
-            context.Error.Write(VisibleText.Of($"{nodes}: {status}") + "\n");
+            context.Log(VisibleText.Of($"{nodes}: {status}") + "\n");
         }
     }
 
     private void ShowCount()
     {
-        if (!isJson && context.IsTerminal)
+        if (!isJson && context is { IsTerminal: true, Screen: null })
         {
             int failed = _outcome.Count(NodeOutcome.Failed);
             int ended = failed + _outcome.SucceededCount;

@@ -210,6 +210,7 @@ internal sealed class EventBatches(
     {
         string text = $"export SERF_DEPLOY_NAME={ShellWord.Of(request.Name.ToString())} "
             + $"SERF_DEPLOY_VERSION={ShellWord.Of(request.Target!.Details!.Label)}; {Before}";
+        context.Screen?.BeginBefore(MemberSelection.NameOf(before.Member));
         SentCommand command = Commands!.Send(
             request with { Name = RemoteCommand.EventName, Payload = ByteText.ToBytes(text), Target = before.Target },
             [before.Member]);

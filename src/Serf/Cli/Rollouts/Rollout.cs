@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
@@ -29,6 +30,7 @@ internal sealed class Rollout(
 {
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(250);
 
+    private readonly CheckOutput _checkOutput = new(context, client);
     private RolloutOptions _options = sender.Options;
     private RolloutPlanner _planner = null!;
     private bool _isConnected = true;
@@ -48,18 +50,18 @@ internal sealed class Rollout(
     /// <inheritdoc cref="RolloutOptions.KeptExpectation"/>
     public Expectation? KeptExpectation { get; init; }
 
-    public List<string> Succeeded => _planner.Succeeded;
+    /// <summary>The version is the kept one, whatever becomes of this rollout.</summary>
+    public bool RepeatsKept { get; set; }
 
-    public List<string> Failed => Outcome.Nodes(static outcome => outcome == NodeOutcome.Failed);
+    /// <summary>Until then, there is no <see cref="Planner"/>.</summary>
+    public bool HasBegun => _planner is not null;
 
-    /// <summary>The nodes that had a batch, and have no result.</summary>
-    public List<string> Open => Outcome.Nodes(
-        static outcome => outcome is NodeOutcome.Unfinished or NodeOutcome.Down or NodeOutcome.Unknown);
+    /// <summary>Why it has failed; null if the results of the nodes say enough.</summary>
+    public string? Explanation { get; private set; }
 
-    /// <summary>Some node has a result, or may have begun.</summary>
-    public bool HasBegun => _planner is { Outcome.Reports.Count: > 0 };
-
-    public bool HasSentBatch => _planner.Batches.Count > 0;
+    public List<ServerFailure> Failures => Outcome
+        .Nodes(static outcome => outcome is not (NodeOutcome.Succeeded or NodeOutcome.Excused))
+        .ConvertAll(node => ServerFailure.Of(_planner.ProgressOf(node), Outcome.Of(node) != NodeOutcome.Failed));
 
     public RolloutPlanner Planner => _planner;
 
@@ -187,6 +189,20 @@ internal sealed class Rollout(
 
     void IProgressReporter.Hint(string text) => Hint.Write(context, VisibleText.Of(text));
 
+    void IProgressReporter.Detail(string text) => Log(text);
+
+    void IProgressReporter.Waiting(string text)
+    {
+        Log(text);
+        context.Screen?.Wait(text);
+    }
+
+    void IRolloutReporter.Planned(List<RpcMember> members, int batchSize) =>
+        context.Screen?.ShowPlan(members, batchSize);
+
+    void IRolloutReporter.BatchBegins(List<RpcMember> members, int number, int count) =>
+        context.Screen?.BeginBatch(members, number, count);
+
     void IRolloutReporter.Missing(List<string> nodes, bool hasRemedy)
     {
         string remedy = ExpectFlag.RemedyOf(KeptExpectation ?? expectation) + ", or leave them out with -tag";
@@ -203,7 +219,7 @@ internal sealed class Rollout(
             return;
         }
 
-        Print($"{node}: already has this version");
+        Log($"{node}: already has this version");
     }
 
     void IRolloutReporter.Checked(string node, bool isCutOff)
@@ -216,12 +232,11 @@ internal sealed class Rollout(
 
         if (Outcome.Reports[node] is { IsSuccess: false, Results: [.., HandlerResult verdict] })
         {
-            Print($"{node}: failed: {verdict.Failure}");
-            foreach (string line in OutputText.Plain(verdict.Output).Split('\n', StringSplitOptions.RemoveEmptyEntries))
-            {
-                Print($"{node} | {line}");
-            }
+            Log($"{node}: failed: {verdict.Failure}");
+            _checkOutput.Print(node, _planner.ProgressOf(node).CheckedIn, verdict.Output, _isConnected);
         }
+
+        context.Screen?.ShowResult(node, Outcome.Reports[node]);
     }
 
     private void Begin(bool isDryRun)
@@ -337,7 +352,7 @@ internal sealed class Rollout(
 
     private int Conclude()
     {
-        RolloutStop? stop = _planner.Stop;
+        context.Screen?.Wait("");
         bool canAsk = _isConnected && !client.IsInterrupted;
         sender.AwaitStops(_planner);
         if (canAsk && !_planner.HasSucceeded)
@@ -346,12 +361,8 @@ internal sealed class Rollout(
         }
 
         PrintSummary();
-        if (stop?.Explanation is { } error)
-        {
-            Print("Error: " + error);
-        }
-
-        int status = stop is null ? ExpectFlag.Conclude(context, Outcome, $"{_options.Name}", _options.IsQuery) : 1;
+        Explain();
+        int status = _planner.HasSucceeded ? 0 : 1;
         if (status != 0 && canAsk && !_options.Keeps)
         {
             sender.ReportWaiting(_planner, Outcome.Verdict);
@@ -367,10 +378,35 @@ internal sealed class Rollout(
 
     private void Print(string text) => context.Error.Write(VisibleText.Of(text) + "\n");
 
+    private void Log(string text) => context.Log(VisibleText.Of(text) + "\n");
+
+    private void Explain()
+    {
+        // The verdict of a kept rollout names the nodes that are missing from the count, and prints the explanation.
+        if (_planner.Stop is { } stop)
+        {
+            Explanation = stop.Explanation;
+        }
+        else if (!_options.Keeps || Failures.Count == 0 || Outcome.Reports.Values.Any(static one => one.IsOutOfOrder))
+        {
+            Explanation = ExpectFlag.ErrorOf(Outcome, $"{_options.Name}", _options.IsQuery);
+        }
+
+        if (Explanation is not null && !_options.Keeps)
+        {
+            Print("Error: " + Explanation);
+        }
+    }
+
     private void PrintSummary()
     {
+        if (_options.Keeps && Outcome.CountedCount == 0)
+        {
+            return;
+        }
+
         string rest = _planner.UnbegunCount is > 0 and int count ? $", {count} not begun" : "";
-        Print($"{Outcome.SucceededCount} of {Outcome.CountedCount} nodes succeeded{rest}");
+        Log($"{Outcome.SucceededCount} of {Outcome.CountedCount} nodes succeeded{rest}");
     }
 
     private string RestartCommand() => flags.ResumeCommand(
@@ -380,8 +416,10 @@ internal sealed class Rollout(
     {
         if (_options.Keeps)
         {
+            bool staysKept = RepeatsKept && !_options.IsRollback;
+
             // If the agent has refused the first batch, its error follows.
-            if (Outcome.Reports.Count > 0 && _options.Target.Details is not { IsForced: true })
+            if (Outcome.Reports.Count > 0 && !staysKept && _options.Target.Details is not { IsForced: true })
             {
                 // A rollback may be to the version that is kept.
                 string state = _options.Target.Details is { IsRollback: true }
@@ -389,7 +427,7 @@ internal sealed class Rollout(
                     : "This version is not kept";
 
                 // A repeat would displace the rollout that has taken over.
-                Print(_planner.HasConflict ? state : $"{state}. To resume, repeat the command; see also 'serf kept'");
+                Log(_planner.HasConflict ? state : $"{state}. To resume, repeat the command; see also 'serf kept'");
             }
         }
         else if (_planner.HasConflict)

@@ -78,7 +78,7 @@ internal sealed class CommandStop
         Print(context, "Not confirmed by", unconfirmed, "; it may run there until the stop arrives, "
             + "which the agent keeps sending to those that have not answered");
         Print(context, "No record on", replaced, "; the agent is new, and cannot stop what an earlier one has started");
-        context.Error.Write(command is null || stopped.Count == 0 ? "" : command.StoppedHint(next));
+        context.Log(command is null || stopped.Count == 0 ? "" : command.StoppedHint(next));
         bool isOver = nodes.Count > 0 && ended.Count == nodes.Count;
         context.Error.Write(isOver ? ""
             : nodes.Count == 0 ? $"Error: no node knows a command {_request.Id}\n"

@@ -10,6 +10,8 @@ internal sealed class NextCommands(FlagSet flags, string[] words)
 {
     public string Follow(string id) => $"  serf history -id={id} -follow{Typed("rpc-addr", "rpc-auth-file")}\n";
 
+    public string History(string id) => $"serf history -id={id}{Typed("rpc-addr", "rpc-auth-file")}";
+
     public string Stop(string id) => $"  serf run -stop={id}{Typed("rpc-addr", "rpc-auth-file", "sign")}\n";
 
     /// <param name="arguments">The name, and any version, ready for a shell.</param>

@@ -49,7 +49,7 @@ internal sealed class SentCommand(string id, EventTarget target, DateTime starts
     public bool HasBegun(string node) => _begun.Contains(node);
 
     public override void PrintId(CliContext context, string id, bool isJson, bool isBatch) =>
-        context.Error.Write(isBatch ? $"Command {Id}\n" : "");
+        context.Log(isBatch ? $"Command {Id}\n" : "");
 
     public override void PrintTotal(CliContext context, string total, bool isJson) =>
         context.Error.Write($"{total} ({Id})\n");

@@ -1,0 +1,324 @@
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cli.Formatting;
+using Serf.Cli.Rollouts;
+using Serf.Cli.Run;
+using Serf.Cluster.History;
+using Serf.Cluster.Kept;
+using Serf.Cluster.Results;
+using Serf.Primitives.Text;
+using Serf.Rollouts;
+
+namespace Serf.Cli.Kept;
+
+/// <summary>
+/// The last lines of a deploy, a rollback or a kept event (<c>docs/commands.md#the-verdict</c>): the causes, what has
+/// succeeded or failed and where, who runs what, and what to do.
+/// </summary>
+/// <param name="width">The columns of a <see cref="RolloutScreen"/>; null for a log.</param>
+internal sealed class KeptVerdict(RolloutFacts facts, NextCommands next, int? width)
+{
+    private const string Repeat = "Mend the cause, and repeat the command";
+
+    private RolloutFacts Facts => facts;
+
+    private bool IsLog => width is null;
+
+    private string Name => facts.Version.Name.ToString();
+
+    private string Title => facts.IsRollback ? $"the rollback of {Name} to {facts.Label}" : $"{Name} {facts.Label}";
+
+    // In a log, scripts look for the name at the start of the line.
+    private string ErrorPrefix => IsLog && !facts.IsRollback ? "" : "Error: ";
+
+    private string Fleet => FleetText.Of(facts, hasFailed: !IsLog || facts.End != RolloutEnd.Failed);
+
+    private bool NeedsForce => facts.IsRepeat && facts.Failures.Exists(static one => one.WasSkipped);
+
+    private string ForceAdvice => "To install it again: " + next.Deploy("-force " + ArgumentsOf(facts.Label));
+
+    /// <param name="rollsBack">The client goes back by itself, so the user needs no command for that.</param>
+    public List<string> Lines(bool rollsBack = false) => facts.End switch
+    {
+        RolloutEnd.Kept or RolloutEnd.KeptWithoutSick => OfKept(),
+        RolloutEnd.TrialPassed => OfTrial(),
+        RolloutEnd.Repaired =>
+            [.. Causes(), .. Summary($"{Title} is installed again on {NameList.Of(facts.Succeeded)}.")],
+        _ =>
+        [
+            .. MigrationNote(), .. Causes(), .. WaysPast(), .. Summary($"{ErrorPrefix}{Title} {Outcome()}."),
+            .. Advice(rollsBack),
+        ],
+    };
+
+    /// <summary>For a deploy that has failed with <c>-auto-rollback</c>.</summary>
+    /// <param name="back">Of the rollback; null if that could not start.</param>
+    public List<string> LinesAfter(KeptVerdict? back)
+    {
+        string failure = $"Error: {Title} {Outcome()}";
+        List<string> causes = [.. MigrationNote(), .. Causes()];
+        if (back is null)
+        {
+            return [.. causes, .. Summary($"{failure}, and is not rolled back."), .. Advice(rollsBack: false)];
+        }
+
+        if (back.Facts.End is not (RolloutEnd.Kept or RolloutEnd.KeptWithoutSick))
+        {
+            return
+            [
+                .. MigrationNote(), .. back.Causes(), .. back.WaysPast(),
+                .. back.Summary($"{failure}, and its rollback to {back.Facts.Label} {back.Outcome()}."),
+                .. back.Advice(rollsBack: false),
+            ];
+        }
+
+        List<string> lines = IsLog ? [back.KeptLine()] : [];
+        lines.AddRange(causes.Union(back.Causes()));
+
+        // That rollback has passed over the servers whose tags show the version.
+        if (NeedsForce && back.Facts.Failures is [])
+        {
+            string doubt = facts.UnbegunCount > 0 ? " Not all other servers were checked." : "";
+            lines.Add($"{failure}, and is installed there again.{doubt}");
+            return facts.UnbegunCount > 0 ? [.. lines, ForceAdvice] : lines;
+        }
+
+        lines.AddRange(back.Summary($"{failure}, and is rolled back{back.Exceptions()}."));
+        List<string> remains = [.. back.SickAdvice(), .. back.Stranded()];
+        return [.. lines, .. remains.Count > 0 ? remains : Details()];
+    }
+
+    private static string NamesOf(IEnumerable<ServerFailure> failures) =>
+        NameList.Of(failures.Select(static one => one.Node).ToList());
+
+    private string ArgumentsOf(string version) => $"{ShellWord.Of(Name)} {ShellWord.Of(version)}";
+
+    private string Exceptions() => facts.Failures.Count > 0 ? $", except on {NamesOf(facts.Failures)}" : "";
+
+    private List<string> Summary(string outcome)
+    {
+        string line = $"{outcome} {Fleet}".TrimEnd();
+        return line.Length > width && Fleet.Length > 0 ? [outcome, Fleet] : [line];
+    }
+
+    private List<string> OfKept()
+    {
+        if (facts.End == RolloutEnd.KeptWithoutSick)
+        {
+            string error = $"Error: {Name} is rolled back{Exceptions()}";
+            return IsLog
+                ? [KeptLine(), error, .. Causes(), Fleet, .. SickAdvice(), .. Stranded()]
+                : [.. Causes(), .. Summary(error + "."), .. SickAdvice(), .. Stranded()];
+        }
+
+        if (Stranded() is [_, ..] stranded)
+        {
+            return [$"{KeptLine()} {Fleet}", .. stranded];
+        }
+
+        string outcome = facts.IsRollback ? $"{Name} is rolled back" : $"{Title} has succeeded";
+        return [KeptLine(), .. Causes(), .. Summary($"{outcome}{Exceptions()}."), .. OtherVersion()];
+    }
+
+    private string KeptLine()
+    {
+        string took = facts.Version.IsDeploy ? $" Took {facts.Elapsed}." : "";
+        return $"Kept {Name} {facts.Label}. New nodes run it when they join.{took}" + Part("Down", facts.Down)
+            + Part("Still to install it", NodesIn(KeptNode.Pending, KeptNode.Failed))
+            + Part("Selected, but without a handler", NodesIn(KeptNode.NoHandler));
+
+        static string Part(string title, List<string> nodes) =>
+            nodes.Count > 0 ? $" {title}: {NameList.Of(nodes)}" : "";
+
+        List<string> NodesIn(params List<string> states) =>
+            (facts.After?.Nodes ?? []).FindAll(node => states.Contains(node.State)).ConvertAll(static one => one.Name);
+    }
+
+    // After a CI job has run twice, the version before has the same code.
+    private List<string> OtherVersion()
+    {
+        if (!facts.IsRollback || facts.Earlier?.Versions is not [{ } undone, ..] versions)
+        {
+            return [];
+        }
+
+        if (undone.Label != facts.Label || undone.Content == facts.Content)
+        {
+            return [];
+        }
+
+        string note = $"This is only another build of {facts.Label}.";
+        return versions.Find(one => one.Label != facts.Label) is { } other
+            ? [$"{note} To go back to {other.Label}: {next.Rollback(ArgumentsOf(other.Label))}"]
+            : [$"{note} No other version is remembered"];
+    }
+
+    private List<string> SickAdvice() => facts.Failures is []
+        ? []
+        : [$"Mend {NamesOf(facts.Failures)}, then run: {next.Rollback(ArgumentsOf(facts.Label))}"];
+
+    private List<string> Stranded() =>
+        new KeptAftermath(facts.After, next).Stranded() is { } text ? [.. $"Error: {text}".Split('\n')] : [];
+
+    private List<string> OfTrial()
+    {
+        KeptStatus status = facts.Status!;
+        RememberedVersion tried = status.Versions.Find(one => one.Content == facts.Content) ?? new(facts.Version, "");
+        List<string> nodes = [.. facts.Succeeded.Union(status.NodesOf(tried).ConvertAll(static node => node.Name))];
+        string kept = status.Versions is [{ } first, ..] ? $"; {first.Label} stays kept" : "";
+        string outcome = $"{Title} is on trial on {NameList.Of(nodes)}{kept}.";
+        string ways = $"Finish: {next.Deploy(ArgumentsOf(status.NameOf(tried)))}    "
+            + $"Undo: {next.Rollback(ShellWord.Of(Name))}";
+        return IsLog
+            ? [.. Causes(), $"{outcome} {ways}", $"Took {facts.Elapsed}. {Fleet}"]
+            : [.. Causes(), .. Summary(outcome), ways];
+    }
+
+    // Of a rollout that has not succeeded. It follows the title.
+    private string Outcome()
+    {
+        if (facts.End == RolloutEnd.MayBeKept)
+        {
+            return "may be kept; 'serf kept' tells whether it is";
+        }
+
+        bool isStopped = facts.End == RolloutEnd.Stopped || facts is { Stop: StopReason.Conflict, Failures: [] };
+        string verb = isStopped ? "has stopped" : "has failed";
+        if (facts.Migration is { Report: not { IsSuccess: true } } migration)
+        {
+            return $"{verb} in its -before on {migration.Member.Name}";
+        }
+
+        if (isStopped)
+        {
+            return facts.MayHaveChanged ? verb : verb + ", and has changed no node";
+        }
+
+        if (NeedsForce)
+        {
+            return $"has failed its check on {NamesOf(facts.Failures.Where(static one => one.WasSkipped))}";
+        }
+
+        List<ServerFailure> failed = facts.Failures.FindAll(static one => !one.IsOpen);
+        return failed.Count > 0 ? $"{verb} on {NamesOf(failed)}" : verb;
+    }
+
+    private List<string> MigrationNote() => facts.Migration is { Report.IsSuccess: true } migration
+        ? [$"-before has run on {migration.Member.Name}, and no rollback undoes that"]
+        : [];
+
+    private List<string> Causes()
+    {
+        // A run that the end of the client has cut short is no cause of that end.
+        List<string> lines =
+        [
+            .. facts.Failures.Where(one => facts.End != RolloutEnd.Stopped || !(one.IsOpen || one.IsStopped))
+                .GroupBy(static one => HeldNode.FailureOf(one.Report))
+                .Select(static same =>
+                    $"Cause on {NamesOf(same)}: {ServerFailure.CauseOf([.. same.Select(static one => one.Report)])}"),
+        ];
+        return facts.Explanation is { } text ? [.. lines, (IsLog ? "Error: " : "Cause: ") + text] : lines;
+    }
+
+    // How to go on if a server is to blame, and not the version.
+    private List<string> WaysPast()
+    {
+        int soundCount = facts.Succeeded.Count + facts.UnbegunCount;
+        if (facts is not { End: RolloutEnd.Failed, IsSuperseded: false, Failures: [_, ..] } || soundCount == 0)
+        {
+            return [];
+        }
+
+        // The explanation of this stop names -expect itself.
+        if (NeedsForce || facts.Stop == StopReason.NoSuccessSinceFailure)
+        {
+            return [];
+        }
+
+        if (facts.WorksSomewhere)
+        {
+            return [$"To go on in spite of a broken node, add -expect={soundCount}"];
+        }
+
+        bool mayTry = facts is { IsRollback: false, IsRepeat: false, Status.Record.IsDeploy: true };
+        return mayTry && facts.Failures.TrueForAll(static one => one.WasSick)
+            ? [$"{NamesOf(facts.Failures)} had failed before too. To try {facts.Label} elsewhere, add -node=NAME"]
+            : [];
+    }
+
+    private List<string> Advice(bool rollsBack)
+    {
+        if (facts.IsSuperseded)
+        {
+            return ["Somebody has begun a later rollout; see 'serf kept'"];
+        }
+
+        if (facts.End == RolloutEnd.MayBeKept)
+        {
+            return ["If it is not kept, repeat the command"];
+        }
+
+        if (facts.IsRollback)
+        {
+            return [RollbackAdvice()];
+        }
+
+        if (facts.Migration is { Report: not { IsSuccess: true } } migration)
+        {
+            List<string> others = facts.InheritsChanges ? WayBack("Another rollout has not finished. ") : [];
+            return [MigrationAdvice(migration.Report), .. others];
+        }
+
+        if (NeedsForce)
+        {
+            return rollsBack ? [] : [ForceAdvice];
+        }
+
+        if (!facts.IsRepeat && facts.Status?.Record is not null && (facts.MayHaveChanged || facts.InheritsChanges))
+        {
+            return WayBack("");
+        }
+
+        return [facts.End == RolloutEnd.Failed ? Repeat : "To try again, repeat the command"];
+
+        List<string> WayBack(string reason) => !rollsBack && facts.Status?.Versions is [{ } kept, ..]
+            ? [$"{reason}To go back: {next.Rollback(ArgumentsOf(kept.Label))}"]
+            : [];
+    }
+
+    private static string MigrationAdvice(EventReport? report)
+    {
+        if (report is not { State: RunState.Ended })
+        {
+            return "-before may still run, or be half done. Check that, then deploy again";
+        }
+
+        bool isCutOff = report.LastResults.Exists(
+            static run => run.Kind is FailureKind.Stopped or FailureKind.Interrupted or FailureKind.NewAgent);
+        return isCutOff
+            ? "-before may be half done. Check that, then deploy again"
+            : "Mend the cause, then deploy again, which repeats -before";
+    }
+
+    private string RollbackAdvice()
+    {
+        if (facts is { End: RolloutEnd.Failed, MayHaveChanged: false, Failures: [_, ..] }
+            && facts.Failures.TrueForAll(static one => one.Event is null))
+        {
+            return $"No node has changed. If no live node has the files of {facts.Label}, start one that has them, "
+                + $"or deploy {facts.Label} again with its files";
+        }
+
+        KeptStatus status = facts.Status!;
+        RememberedVersion? meant = status.Versions.Find(one => one.Content == facts.Content);
+        string command = next.SameRollback(ArgumentsOf(meant is null ? facts.Label : status.NameOf(meant)));
+        return IsLog || facts.End != RolloutEnd.Failed
+            ? "To finish the rollback: " + command
+            : "Mend the cause, then finish: " + command;
+    }
+
+    private List<string> Details() =>
+        (facts.Failures.Find(static one => one.Event is not null)?.Event ?? facts.Migration?.Id) is { } id
+            ? ["Details: " + next.History(id.ToString())]
+            : [];
+}

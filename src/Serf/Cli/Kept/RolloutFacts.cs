@@ -1,0 +1,88 @@
+using System.Collections.Generic;
+using Serf.Cli.Rollouts;
+using Serf.Cluster;
+using Serf.Cluster.Kept;
+using Serf.Rollouts;
+
+namespace Serf.Cli.Kept;
+
+/// <summary>How the rollout of a version has ended.</summary>
+internal enum RolloutEnd : byte
+{
+    Kept,
+
+    /// <summary>A rollback is kept, although nodes that were sick before have failed it.</summary>
+    KeptWithoutSick,
+
+    /// <summary>The record may have left the client, and is not confirmed.</summary>
+    MayBeKept,
+
+    TrialPassed,
+
+    Repaired,
+
+    Failed,
+
+    /// <summary>A signal, the loss of the agent or a refusal has cut it short.</summary>
+    Stopped,
+}
+
+/// <summary>All that the client knows at the end of a kept rollout. <see cref="KeptVerdict"/> words it.</summary>
+/// <param name="Earlier">The status before the rollout; null for a new name.</param>
+/// <param name="After">The status at its end; null if the agent has not told it.</param>
+internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatus? Earlier, KeptStatus? After)
+{
+    public List<string> Succeeded { get; init; } = [];
+
+    public List<ServerFailure> Failures { get; init; } = [];
+
+    public int UnbegunCount { get; init; }
+
+    /// <inheritdoc cref="KeptPlanner.Down"/>
+    public List<string> Down { get; init; } = [];
+
+    /// <summary>Null unless the planner has stopped early.</summary>
+    public StopReason? Stop { get; init; }
+
+    /// <inheritdoc cref="Rollout.Explanation"/>
+    public string? Explanation { get; init; }
+
+    /// <inheritdoc cref="RolloutPlanner.Before"/>
+    public BeforeStep? Migration { get; init; }
+
+    /// <summary>The duration, in words.</summary>
+    public string Elapsed { get; init; } = "";
+
+    /// <summary>The latest one; null for a new name.</summary>
+    public KeptStatus? Status => After ?? Earlier;
+
+    public string Label => KeptEntry.LabelOf(Version);
+
+    public ulong Content => ContentHash.OfVersion(Version);
+
+    public bool IsRollback => Version.Details is { IsRollback: true };
+
+    /// <summary>It deploys the version that was kept already, so a rollback would lead to the same one.</summary>
+    public bool IsRepeat => !IsRollback && Earlier?.Versions is [{ } kept, ..] && kept.Content == Content;
+
+    public bool IsSuperseded => Stop == StopReason.Conflict || After?.Serial > Version.Keep!.Serial;
+
+    public bool MayHaveChanged => Succeeded.Count > 0 || Failures.Exists(static one => !one.IsUntouched);
+
+    /// <inheritdoc cref="VersionChoice.InheritsChanges"/>
+    public bool InheritsChanges => Status is { } status && VersionChoice.InheritsChanges(Earlier, status);
+
+    /// <summary>Some node has passed with this version, now or in an earlier try.</summary>
+    public bool WorksSomewhere
+    {
+        get
+        {
+            RememberedVersion? known = After?.History.Find(one => one.Content == Content);
+            return Succeeded.Count > 0
+                || (known is not null && After!.NodesOf(known).Exists(node => FailureOn(node.Name) is null));
+        }
+    }
+
+    /// <returns>Null for none.</returns>
+    public ServerFailure? FailureOn(string node) => Failures.Find(one => one.Node == node);
+}

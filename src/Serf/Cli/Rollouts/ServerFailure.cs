@@ -1,0 +1,61 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cli.Formatting;
+using Serf.Cli.Results;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+using Serf.Cluster.Results;
+using Serf.Rollouts;
+
+namespace Serf.Cli.Rollouts;
+
+/// <summary>A server that should have succeeded in a rollout, and has failed or has no result.</summary>
+/// <param name="Event">The event that has its result; null if it has had no batch.</param>
+internal sealed record ServerFailure(string Node, EventReport Report, EventId? Event)
+{
+    private const int LineWidthMax = 120;
+
+    /// <summary>It has no result.</summary>
+    public bool IsOpen { get; init; }
+
+    /// <summary>It was out of service before it ever ran this version.</summary>
+    public bool WasSick { get; init; }
+
+    /// <summary>No program has started there. A silent one may have got a batch whose ID the client has lost.</summary>
+    public bool IsUntouched => IsRefusal(Report) || (Event is null && Report.State != RunState.Silent);
+
+    /// <summary>The user has ended its run.</summary>
+    public bool IsStopped => FailureText.KindOf(HeldNode.FailureOf(Report)).IsStop;
+
+    /// <summary>It had the version, and so has run only the check.</summary>
+    public bool WasSkipped => Report.Results is [{ IsSuccess: true } run, ..]
+        && run.Output.AsSpan().SequenceEqual(RunOutcome.Unchanged.Output);
+
+    public static ServerFailure Of(ServerProgress server, bool isOpen) =>
+        new(server.Name, server.Report!, server.CheckedIn ?? server.Batch?.Id)
+        {
+            IsOpen = isOpen,
+            WasSick = server.Batch?.Before == Service.OutOfService,
+        };
+
+    public static bool IsRefusal(EventReport report) =>
+        report.LastResults is [_, ..] results && results.TrueForAll(static one => one.Kind.IsRefusal);
+
+    /// <param name="reports">They have the same failure.</param>
+    /// <returns>That failure, with the last line of the output if they agree on it.</returns>
+    public static string CauseOf(List<EventReport> reports)
+    {
+        string failure = HeldNode.FailureOf(reports[0]);
+        return reports.Select(LastLineOf).Distinct().ToList() is [{ Length: > 0 } line]
+            ? $"{failure}: {ScreenText.Cut(line, LineWidthMax)}"
+            : failure;
+    }
+
+    private static string LastLineOf(EventReport report)
+    {
+        string text = OutputText.Plain(report.LastResults.Find(static one => !one.IsSuccess)?.Output).TrimEnd();
+        return text[(text.LastIndexOf('\n') + 1)..].Replace('\t', ' ').TrimStart();
+    }
+}

@@ -1,0 +1,117 @@
+using System;
+using System.IO;
+using System.Linq;
+using System.Text.RegularExpressions;
+using Serf.Blackbox.Harness;
+using Serf.Blackbox.Invites;
+using Xunit;
+
+namespace Serf.Blackbox.Deploys;
+
+/// <summary>The last lines of a deploy or a rollback, and the short view in a terminal.</summary>
+public sealed class VerdictTests : DeployCluster
+{
+    [Fact]
+    public void A_bad_release_shows_all_of_its_check_and_ends_as_a_failure_after_its_rollback()
+    {
+        Machine web1 = TwoServers();
+        string trace = Write("trace", "no key\n" + string.Concat(Enumerable.Repeat("\tfrom launcher.rb\n", 60)));
+
+        CliResult undone = Try(web1, "v2", "-auto-rollback", $"-check=cat {trace}; false", "-check-timeout=1s");
+
+        AssertEnds(1, "web2 \\| no key\nweb2 \\| \tfrom", undone);
+        AssertEnds(1, "\nError: app v2 has failed on web2, and is rolled back. All 2 servers run v1.\nDetails: .*\n$", undone);
+        Assert.DoesNotContain("-expect", undone.Error, StringComparison.Ordinal);
+        Assert.Contains("no key", Follow(web1, undone).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_repeat_of_the_kept_version_that_fails_its_check_names_only_force()
+    {
+        Machine web1 = Server("web1", Web);
+        Server("web2", Web);
+        string alive = PathOf("alive-$SERF_SELF_NAME");
+        AssertEnds(
+            0, "\napp v1 has succeeded. All 2 servers run v1.\n$",
+            Anna(web1, "deploy", $"-check=test -e {alive}", "-check-timeout=1s", "app", "v1", "--", $"touch {alive}"));
+        Array.ForEach(Directory.GetFiles(Folder, "alive-*"), File.Delete);
+
+        CliResult repeat = Anna(web1, "deploy", "app", "v1");
+
+        AssertEnds(1, "its check on web2. web1 has v1, unchecked.\nTo install it again: serf deploy -force app v1\n$", repeat);
+        Assert.DoesNotMatch("not kept|rollback|-expect", repeat.Error);
+        AssertEnds(0, "All 2 servers run v1.\n$", Follow(web1, repeat));
+    }
+
+    [Fact]
+    public void A_migration_is_reported_as_failed_as_half_done_or_as_not_undone()
+    {
+        Machine web1 = TwoServers();
+
+        CliResult failed = Try(web1, "v2", "-before=false");
+        AssertEnds(1, "v2 has failed in its -before on web1. All 2 servers run v1.\nMend the cause.*\n$", failed);
+        Assert.DoesNotContain("0 of 0", failed.Error, StringComparison.Ordinal);
+
+        SerfProcess deploy = BeginAs("anna", web1, Words("v2", [Web, "-before=echo begun; sleep 600"]));
+        deploy.WaitForOutput("web1 | begun");
+        deploy.Send(Signal.Interrupt);
+        AssertEnds(1, "Last known: all 2 servers run v1.\n-before may be half done.*\n$", ResultOf(deploy));
+
+        Write("fail-web1-v2", "");
+        AssertEnds(1, "-before has run on web1, and no rollback undoes that", Try(web1, "v2", "-before=true"));
+    }
+
+    [Fact]
+    public void A_rollback_to_another_build_of_its_label_ends_with_the_way_to_the_last_other_version()
+    {
+        Machine web1 = TwoServers();
+        Ship(web1, "v2");
+        AssertEnds(0, "Kept app v2", Anna(web1, Words("v2", [Web], "rebuilt")));
+
+        CliResult rollback = Anna(web1, "rollback", "app");
+
+        AssertEnds(0, "another build of v2", rollback);
+        AssertEnds(0, "\napp is rolled back. All 2 servers run v1.\n$", Follow(web1, rollback));
+    }
+
+    [Fact]
+    [Trait("Client", "Native")]
+    public void A_terminal_has_a_row_for_each_server_and_a_live_line_that_leaves_no_trace()
+    {
+        Require.Tool("script");
+        Machine web1 = TwoServers();
+        Write("fail-web2-v2", "");
+        string command = $"stty cols 100 rows 24; TERM=xterm NO_COLOR=1 SERF_RPC_ADDR=unix://{web1.Socket} "
+            + $"SERF_SIGN={PathOf("anna")} {Binaries.Ours} {string.Join(' ', Words("v2", [Web, "-auto-rollback"]))}";
+
+        string sent = CliResult.Of("script", "-qec", command, "/dev/null").Output;
+
+        Assert.Contains("Waiting for web2 to install v2 (batch 2 of 2)\r\x1b[K", sent, StringComparison.Ordinal);
+        Assert.Matches(
+            """
+            ^Deploying app v2 in place of v1, one server at a time
+            web1  v1 -> v2  ok +\S+s
+            web2 \| the package database is locked
+            web2  v1 -> v2  failed  exit status 100: the package database is locked
+            Rolling app back to v1, one server at a time
+            web2  v2 -> v1  ok +\S+s
+            web1  v2 -> v1  ok +\S+s
+            Cause on web2: exit status 100: the package database is locked
+            Error: app v2 has failed on web2, and is rolled back. All 2 servers run v1.
+            Details: serf history -id=\S+$
+            """,
+            Regex.Replace(Regex.Replace(sent, ".*\r\x1b\\[K|\r", ""), "Hint: .*\n", ""));
+    }
+
+    private Machine TwoServers()
+    {
+        Machine web1 = Server("web1", Web);
+        Server("web2", Web);
+        Ship(web1, "v1");
+        return web1;
+    }
+
+    /// <summary>Runs the command with which a verdict ends.</summary>
+    private CliResult Follow(Machine server, CliResult verdict) =>
+        Anna(server, Regex.Match(verdict.Error, ": serf (.*)\n$").Groups[1].Value.Split(' '));
+}
