@@ -150,6 +150,9 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
         {
             UnsignedHint.Write(context);
         }
+
+        Hint.UnlistedKey(
+            context, Reports.Values.SelectMany(static report => report.LastResults).Select(static one => one.Failure));
     }
 
     /// <summary>A line for each run of a handler, or one for a node without any.</summary>
