@@ -4,7 +4,6 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Primitives;
-using Serf.Rollouts;
 using Serf.Rpc.Protocol;
 using Serf.Simulation.Agents;
 using static Serf.Rollouts.MemberSelection;
