@@ -1,4 +1,4 @@
-"""restart.py PROGRAM DIRECTORY: the memory that a node of an old cluster needs to restart; see docs/benchmarks.md.
+"""restart.py PROGRAM DIRECTORY: the memory that a node of an old cluster needs to restart.
 
 If DIRECTORY does not exist, PROGRAM first gives three nodes a long past in it. The measurement uses a copy, so that
 several programs can be compared. Exits with 1 if a peak is more than twice the idle memory.

@@ -318,7 +318,7 @@ check() {
             sshd:openssh-server sudo:sudo ps:procps
         ;;
     brokers)
-        need_commands nats-server:nats-server
+        need_commands nats-server:nats-server ssh-agent:openssh-client gcc:gcc
         command -v valkey-server >/dev/null 2>&1 || need_commands redis-server:redis-server
         ;;
     ansible)

@@ -34,7 +34,7 @@ internal static class Conditions
             "In `broker-*`, `production-*` and `library-handler`, agents run as `serf init` sets them up; elsewhere with default options "
                 + "(profile lan) and `-log-level=err`. They are on loopback "
                 + (IsIsolated ? "of a network namespace of their own." : "of the machine.")
-                + " For rates of events outside `broker-speed`, `gossip_rate` and `gossip_peer_rate` are lifted."
+                + " In `library` and `broker-shell`, `gossip_rate` and `gossip_peer_rate` are lifted."
                 + (MemoryCopies.ArePossible ? " The programs are copied into memory first." : ""),
         ];
         return string.Create(CultureInfo.InvariantCulture, $"{string.Join('\n', lines)}\n");

@@ -9,6 +9,8 @@ using Serf.Compare.Broker;
 using Serf.Compare.Measures;
 using Serf.Compare.Posix;
 using Serf.Compare.Report;
+using Serf.Compare.Signed;
+using Serf.Native;
 
 namespace Serf.Compare;
 
@@ -21,7 +23,7 @@ internal static class Program
     private static Measure[] MeasuresOf(Options options) =>
     [
         new EventLatency(30), new EventLatency(10), new EventRate(), new EventCost(), new EventBurst(), new Handlers(),
-        new IdleAgent(), new FortyAgents(), new Start(), new Formation(), new Query(), new Deaths(), new Pauses(),
+        new IdleAgent(), new FortyAgents(), new Start(), new Formation(), new Query(), new Deaths(), new MassFailure(), new Pauses(),
         new FalseAlarms(), new Leave(), new DatagramCost(), new Flood(), new ManyMembers(),
         new MixedCluster(), new FileSize(), new StoredEvents(), new WorkQueue(), new QueueScaling(),
         new EventLatency(30, isProduction: true), new EventRate(isProduction: true), new ProductionAgents(),
@@ -30,6 +32,7 @@ internal static class Program
         new EventSpeed(options.Release), new SteadyDelay(), new JobSpeed(5, options.Release), new JobSpeed(30, options.Release),
         new UnhandledEvents(), new AwaitedEvent(), new ThirtyNodes(), new DistantWorkers(), new ShellEvents(),
         new RolloutWithFullStore(), new RolloutThroughSsh(),
+        new SignedSpeed(isQueue: false), new SignedSpeed(isQueue: true),
     ];
 
     private static int Main(string[] words)
@@ -144,7 +147,7 @@ internal static class Program
         {
             measure.Run(binary, round);
         }
-        catch (Exception exception) when (exception is InvalidOperationException or TimeoutException or IOException or SocketException)
+        catch (Exception exception) when (exception is InvalidOperationException or TimeoutException or IOException or SocketException or ClusterException)
         {
             round.Fail(exception.Message);
         }

@@ -77,8 +77,7 @@ internal sealed class SshServer : IDisposable
             ControlPath {PathOf("%h")}
             ControlPersist 900
             """);
-        Words = [Program, "-D", "-e", "-f", server];
-        _process = ChildProcess.Start(Words, PathOf("log"));
+        _process = ChildProcess.Start([Program, "-D", "-e", "-f", server], PathOf("log"));
         long start = Stopwatch.GetTimestamp();
         Socket? probe;
         while ((probe = LoopbackSocket.TryConnect([127, 21, 0, 1], Port)) is null)
@@ -105,9 +104,6 @@ internal sealed class SshServer : IDisposable
 
     /// <summary>The same for new connections with the algorithms that ssh chooses by default.</summary>
     public string DefaultSettings { get; }
-
-    /// <summary>The command that starts such a server in another network namespace.</summary>
-    public string[] Words { get; }
 
     public static string[] Targets(int count) =>
         [.. Enumerable.Range(0, count).Select(number => $"127.21.{number / 250}.{(number % 250) + 1}")];

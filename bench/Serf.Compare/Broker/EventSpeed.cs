@@ -40,7 +40,7 @@ internal sealed class EventSpeed(string releasePath) : Measure
 
         if (JetStreamCluster.IsInstalled)
         {
-            round.Add(BrokerFigures.EventRate, rate / _jetStream.Add(round, MeasureJetStream()));
+            round.Add(BrokerFigures.EventRate, rate / _jetStream.Add(round, MeasureJetStream(round)));
         }
         else
         {
@@ -67,8 +67,13 @@ internal sealed class EventSpeed(string releasePath) : Measure
         return Loads.Sustained(events, TrialCount, cluster.Processes);
     }
 
-    private static Burst MeasureJetStream()
+    private static Burst MeasureJetStream(Round round)
     {
+        if (round.Number == 1)
+        {
+            round.Remark($"JetStream is {JetStreamCluster.Version}");
+        }
+
         using JetStreamCluster cluster = new();
         using JetStreamEvents events = new(cluster, ReceiverCount);
         return Loads.Sustained(events, TrialCount, cluster.ServersOf("event"));

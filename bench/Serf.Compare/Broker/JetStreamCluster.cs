@@ -17,12 +17,12 @@ namespace Serf.Compare.Broker;
 internal sealed class JetStreamCluster : IDisposable
 {
     /// <summary>The remark on a measurement without the servers.</summary>
-    public const string Missing = "JetStream is left out: Debian's package nats-server is not installed";
+    public const string Missing = "JetStream is left out: nats-server is not installed";
 
-    private const string Program = "/usr/sbin/nats-server";
     private const int ServerCount = 3;
 
-    private static readonly Lazy<string> _copy = new(() => MemoryCopies.Of(Program, "nats"));
+    private static readonly string? _program = SearchPath.Find("nats-server");
+    private static readonly Lazy<string> _copy = new(() => MemoryCopies.Of(_program!, "nats"));
     private static readonly TimeSpan _limit = TimeSpan.FromSeconds(30);
 
     private readonly ProductionSetup _files = new();
@@ -45,7 +45,9 @@ internal sealed class JetStreamCluster : IDisposable
         }
     }
 
-    public static bool IsInstalled => File.Exists(Program);
+    public static bool IsInstalled => _program is not null;
+
+    public static string Version => Command.Run(_limit, _program!, "--version").Output.Trim();
 
     /// <summary>The server of a client. Clients are spread evenly.</summary>
     public static IPEndPoint EndpointOf(int client) => new(Node.IpOf(client % ServerCount), Node.RpcPort);

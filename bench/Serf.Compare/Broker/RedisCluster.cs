@@ -22,7 +22,7 @@ internal sealed class RedisCluster : IDisposable
 
     private const int ServerCount = 5;
 
-    private static readonly string? _program = Find("valkey-server") ?? Find("redis-server");
+    private static readonly string? _program = SearchPath.Find("valkey-server") ?? SearchPath.Find("redis-server");
     private static readonly TimeSpan _limit = TimeSpan.FromSeconds(30);
 
     private readonly ProductionSetup _files = new();
@@ -77,9 +77,6 @@ internal sealed class RedisCluster : IDisposable
         _servers.ForEach(server => server.Dispose());
         _files.Dispose();
     }
-
-    private static string? Find(string name) => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':')
-        .Select(directory => Path.Combine(directory, name)).FirstOrDefault(File.Exists);
 
     private bool IsFollowing(int replica)
     {

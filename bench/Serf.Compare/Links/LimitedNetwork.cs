@@ -15,9 +15,6 @@ internal sealed class LimitedNetwork : IDisposable
 {
     public const string Subnet = "10.78.0";
 
-    /// <summary>The address of this program.</summary>
-    public const string BridgeAddress = $"{Subnet}.254";
-
     public static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
 
     private readonly List<LinkedHost> _hosts = [];
@@ -30,7 +27,7 @@ internal sealed class LimitedNetwork : IDisposable
         }
 
         string limit = $"root tbf rate {megabits}mbit burst 32kb latency 50ms";
-        Run("sh", "-ec", $"ip link add hub type bridge; ip addr add {BridgeAddress}/24 dev hub; ip link set hub up");
+        Run("sh", "-ec", "ip link add hub type bridge; ip link set hub up");
         try
         {
             _hosts.AddRange(Enumerable.Range(0, hostCount).Select(number => new LinkedHost(number)));

@@ -9,12 +9,12 @@ namespace Serf.Compare.Measures;
 /// <summary>
 /// The highest rate at which each of five nodes gets every event exactly once. The search doubles the rate until an
 /// event is lost, and then halves the interval. An event that the agent refuses is sent again, so only accepted events
-/// count.
+/// count. Each attempt has a new cluster, because HashiCorp Serf would still be sending the events of a failed one.
 /// </summary>
 internal sealed class EventRate(bool isProduction = false) : Measure
 {
     private const int NodeCount = 5;
-    private const double Slowest = 25;
+    private const double FirstRateOfOriginal = 50;
     private const double FirstRateOfNative = 51_200;
     private const double Seconds = 4;
     private const double SecondsMin = 2;
@@ -27,7 +27,7 @@ internal sealed class EventRate(bool isProduction = false) : Measure
 
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>An event that arrives this long after the last one was accepted counts as lost.</summary>
+    /// <summary>The rate is lowered if an event arrives later than this after the last one was accepted.</summary>
     private static readonly TimeSpan _latencyMax = TimeSpan.FromSeconds(1);
 
     private readonly Figure _rate = Figure.AtLeast(
@@ -49,21 +49,20 @@ internal sealed class EventRate(bool isProduction = false) : Measure
 
     private void Search(Binary binary, Round round)
     {
-        using ProductionSetup? setup = isProduction ? new() : null;
-        string[] flags = GossipRates.Lifted(binary);
-        using AgentCluster cluster = setup?.Init(binary, NodeCount, _ => flags) ?? AgentCluster.Of(binary, NodeCount, flags);
-
-        // A member gets the full rate only when it has answered a ping.
-        using EventLoad load = new(cluster.Settled(NodeCount).Nodes);
         double good = 0;
         double bad = double.PositiveInfinity;
 
         // Later rounds begin near the result of the first one.
         double rate = _found.GetValueOrDefault(binary) is > 0 and double found ? found / 1.5
-            : binary.IsNative ? FirstRateOfNative : Slowest;
+            : binary.IsNative ? FirstRateOfNative : FirstRateOfOriginal;
         string refusal = "";
         while (bad > good * Precision && rate >= 1)
         {
+            using ProductionSetup? setup = isProduction ? new() : null;
+            using AgentCluster cluster = setup?.Init(binary, NodeCount) ?? AgentCluster.Of(binary, NodeCount);
+
+            // A member gets the full rate only when it has answered a ping.
+            using EventLoad load = EventLoad.ToOthers(cluster.Settled(NodeCount).Nodes);
             double reached = Try(load, rate);
             if (reached > 0)
             {
@@ -95,16 +94,16 @@ internal sealed class EventRate(bool isProduction = false) : Measure
         int count = (int)Math.Clamp(LargeCount, rate * SecondsMin, rate * Seconds);
         load.Begin(count);
         (TimeSpan taken, int accepted) = load.Offer(rate, TimeSpan.FromSeconds(3 * Seconds));
-        bool isWhole = load.Await(count * NodeCount, _timeout) && accepted == count;
+        bool isWhole = load.Await(count * load.Tally.NodeCount, _timeout) && accepted == count;
 
         TimeSpan delivered = load.SinceBegin(load.Tally.LastArrivalAt) - _latencyMax;
-        int missing = (count * NodeCount) - load.Tally.ArrivedCount;
+        int missing = (count * load.Tally.NodeCount) - load.Tally.ArrivedCount;
         Console.Error.WriteLine(
             $"  {Table.Format(rate)}/s: {accepted} of {count} accepted in {Table.Format(taken.TotalSeconds)} s, "
             + $"{missing} arrivals missing, {load.Tally.RepeatedCount} again, {load.RefusalCount} refusals");
 
-        // Late events must not disturb the next attempt, and repeated ones would arrive late.
-        load.Linger(TimeSpan.FromSeconds(isWhole ? 0.5 : 3));
+        // Repeated events would arrive late.
+        load.Linger(TimeSpan.FromSeconds(0.5));
         return isWhole && load.Tally.RepeatedCount == 0
             ? count / Math.Max(taken.TotalSeconds, delivered.TotalSeconds)
             : 0;

@@ -13,6 +13,7 @@ internal sealed class ProductionAgents : Measure
 
     private static readonly Figure _resident = new($"resident memory: idle agent{ProductionSetup.Words}", "MiB");
 
+    private static readonly Figure _private = new($"private memory: idle agent{ProductionSetup.Words}", "MiB");
     private static readonly Figure _killed =
         new($"killed agent seen failed by all of 10{ProductionSetup.Words}", "s", new Goal(GoalKind.AtMost, 2));
 
@@ -20,7 +21,7 @@ internal sealed class ProductionAgents : Measure
 
     public override bool NeedsNative => true;
 
-    public override IReadOnlyList<Figure> Figures => [_resident, _killed];
+    public override IReadOnlyList<Figure> Figures => [_resident, _private, _killed];
 
     public override void Run(Binary binary, Round round)
     {
@@ -28,7 +29,9 @@ internal sealed class ProductionAgents : Measure
         using (AgentCluster alone = setup.Init(binary, count: 1))
         {
             Thread.Sleep(TimeSpan.FromSeconds(5));
-            round.Add(_resident, Memory.Of(alone.Nodes[0].Process.Id).Resident / Memory.Mebibyte);
+            Memory memory = Memory.Of(alone.Nodes[0].Process.Id);
+            round.Add(_resident, memory.Resident / Memory.Mebibyte);
+            round.Add(_private, memory.Private / Memory.Mebibyte);
         }
 
         using (ProductionSetup setup = new())
