@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
+using Serf.Swim.Membership;
 using Serf.Swim.PushPull;
 
 namespace Serf.Cluster.WorkQueue;
@@ -108,6 +109,12 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     public bool IsUnresponsive(Instant now)
     {
         if (IsSilent(now))
+        {
+            return true;
+        }
+
+        // A node in a minority stops asking. That must not end the silence of a member which answers no probes either.
+        if (_silentSince + _timeout <= now && node.Swim.Find(Member.Name.Span) is { State: MemberState.Suspect })
         {
             return true;
         }
