@@ -39,7 +39,7 @@ internal sealed class SimAgent : IHandlerLinkHost
         UsedSignatures used = new(
             signatures.Open(), signatures, WallTime, machine.SignatureCountMax,
             runTime: () => SimStore.TimeOf(Now) - SimStore.TimeOf(StartedAt));
-        Gate = new(SimSigner.Verify, used, signatures);
+        Gate = new(SimSigner.Verify, used, signatures) { Signers = SimSigner.SignersOf(machine) };
         Results = new AgentResults(this);
         FileHost = machine.Store is null ? null : new SimFileHost(this);
         Host = new SimHost(

@@ -9,8 +9,8 @@ using static Serf.Simulation.Agents.Scenarios;
 namespace Serf.Simulation.Jobs;
 
 /// <summary>
-/// Signed jobs wait for days, through restarts, replays and floods of other signatures. Each succeeds once: by itself
-/// within its time limit, and otherwise after a signed retry, unless its sender has set a deadline.
+/// Signed jobs wait for days, through restarts, replays, forgeries and floods of signatures. Each succeeds once: by
+/// itself within its time limit, and otherwise after a signed retry, unless its sender has set a deadline.
 /// </summary>
 internal sealed class SignedJobWorld
 {
@@ -29,6 +29,7 @@ internal sealed class SignedJobWorld
         _cluster = new(SimCluster.NewWorld(seed, machineCountMax: 3, logs: logs)) { Sights = sights };
         _jobs = new(_cluster);
         _cluster.Observers.Add(_jobs);
+        _cluster.Observers.Add(new SignatureChecker());
     }
 
     private SimRandom Random => _cluster.Random;
@@ -69,11 +70,61 @@ internal sealed class SignedJobWorld
         {
             Finish(_sent[index], wasBroken: index < _limits.Length);
         }
+
+        ReplayAfterPowerFailure(sender);
+        Forge();
+    }
+
+    // Only one worker runs the job. The sender has no handler yet, and may crash before it has saved the signature.
+    private void ReplayAfterPowerFailure(Machine sender)
+    {
+        UserEvent job = _jobs.SendAfterForgery(sender, Signature.EventLimit);
+        _cluster.Restart(sender.Agent!, isOrderly: false, downSeconds: 1);
+        _cluster.Run(20);
+        RequireSuccesses(job, 1);
+        _cluster.Run(10);
+        _cluster.Machines.ForEach(static machine => machine.Agent!.Kill(isPowerLost: true));
+        sender.Handlers.Add(SignedJobs.Handler);
+        _cluster.Machines.ForEach(_cluster.Start);
+        _cluster.RunUntil(_cluster.Unsettled);
+        foreach (Machine worker in _cluster.Machines)
+        {
+            foreach (SimAgent agent in _cluster.Agents)
+            {
+                agent.Enter(node => node.Jobs.SetDraining(agent.Machine != worker, agent.Now));
+            }
+
+            _cluster.Run(5);
+            UserEvent replay = _jobs.Send(AnyMachine, job);
+            _cluster.RunUntil(() => HasFailed(replay) ? null : $"{worker} does not refuse the replay {replay.Id}");
+            RequireSuccesses(job, 1);
+        }
+    }
+
+    // The real signatures that follow make each node choose which ones it keeps.
+    private void Forge()
+    {
+        List<UserEvent> forgeries = _jobs.FloodWithForgeries(AnyMachine);
+        RequireNoRecords(forgeries);
+        _jobs.Flood(AnyMachine);
+        RequireNoRecords(forgeries);
+        RequireSuccesses(_jobs.Send(AnyMachine, Signature.EventLimit), 1);
+    }
+
+    private void RequireNoRecords(List<UserEvent> forgeries)
+    {
+        _cluster.Run(5);
+        foreach (SimAgent agent in _cluster.Agents)
+        {
+            bool isRecorded = forgeries.Exists(job => agent.Gate.Used.Find(job.Signature!) is not null);
+            Require(isRecorded ? $"a forgery takes the room of a signature on {agent}" : null);
+        }
     }
 
     private bool HasFailed(UserEvent job) => SignedJobs.Find(AnyMachine, job)?.Phase == JobPhase.Failed;
 
-    private void SendJobs() => Array.ForEach(_limits, limit => _sent.Add(_jobs.Send(AnyMachine, limit)));
+    private void SendJobs() => Array.ForEach(_limits, limit => _sent.Add(
+        Random.Happens(0.3) ? _jobs.SendAfterForgery(AnyMachine, limit) : _jobs.Send(AnyMachine, limit)));
 
     private void Disturb()
     {

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Signing;
@@ -53,6 +54,18 @@ internal sealed class SignedJobs(SimCluster cluster) : AgentObserver
         return sent!;
     }
 
+    /// <summary>Sends a job, but first its signature with another payload.</summary>
+    public UserEvent SendAfterForgery(Machine sender, TimeSpan limit)
+    {
+        UserEvent job = Sign(sender, Queue, limit);
+        Send(sender, ForgeryOf(job));
+        return Send(sender, job);
+    }
+
+    /// <summary>Sends more forged jobs than a node remembers signatures.</summary>
+    public List<UserEvent> FloodWithForgeries(Machine sender) => [.. Enumerable.Range(0, SignatureCountMax + 1)
+        .Select(_ => Send(sender, ForgeryOf(Sign(sender, Queue, Signature.EventLimit))))];
+
     /// <summary>Sends more events than a node remembers signatures.</summary>
     public void Flood(Machine sender, string name = "tick")
     {
@@ -83,6 +96,8 @@ internal sealed class SignedJobs(SimCluster cluster) : AgentObserver
         .Count(run => run.HasSucceeded && run.Event.WireName == job.WireName);
 
     public static JobInfo? Find(Machine machine, UserEvent job) => machine.Agent!.Host.Serf.Jobs.Find(job.Id);
+
+    private static UserEvent ForgeryOf(UserEvent job) => new(0, job.WireName, [.. job.Payload!, 0], coalesce: false);
 
     private UserEvent Sign(Machine sender, ByteString name, TimeSpan limit)
     {

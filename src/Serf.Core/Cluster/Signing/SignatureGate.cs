@@ -51,6 +51,8 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
 
     private const string Expired = "the signature has expired";
 
+    // The results of VerifyAhead, each with the keys that it holds for.
+    private readonly Dictionary<UserEvent, (List<Signer> Signers, Admission Found)> _verified = [];
     private volatile Signers _signers = Signers.None;
     private volatile bool _isClockOutvoted;
 
@@ -81,8 +83,29 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         }
 
         return _signers.Of(userEvent.Name) is { } signers
-            ? Admit(signers, userEvent.Signature, userEvent.Content, PlaceOf(userEvent), wallTime)
+            ? Admit(signers, userEvent, PlaceOf(userEvent), wallTime)
             : null;
+    }
+
+    /// <summary>
+    /// Does the slow part of <see cref="AdmitArrival"/>, which must follow for this event. It records nothing.
+    /// </summary>
+    public void VerifyAhead(UserEvent userEvent)
+    {
+        if (userEvent is { Signature: not null, Role: EventRole.Plain } && _signers.Of(userEvent.Name) is { } signers)
+        {
+            _verified[userEvent] = (signers, Verify(signers, userEvent.Signature, userEvent.Content));
+        }
+    }
+
+    /// <summary>Records the signature of a stored event, in case the previous agent has crashed before that.</summary>
+    public void Recover(UserEvent stored, long wallTime)
+    {
+        if (stored is { Signature: { } signature, Role: EventRole.Plain } && used.Find(signature) is null
+            && _signers.Of(stored.Name) is { } signers)
+        {
+            _ = Admit(signers, stored, MayBeJob(stored) ? JobPlaceOf(stored) : stored.Position, wallTime);
+        }
     }
 
     /// <summary>
@@ -92,11 +115,10 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     /// <inheritdoc cref="Admit(UserEvent, long)"/>
     public Admission? AdmitArrival(UserEvent userEvent, long wallTime)
     {
-        bool mayComeAsJob = userEvent is { IsFetched: true, IsStored: true, Role: EventRole.Plain }
-            && userEvent.Origin is { Class: EventClass.Job or EventClass.Waiting, FirstTime: 0 };
+        bool mayComeAsJob = userEvent is { IsFetched: true, IsStored: true } && MayBeJob(userEvent);
         bool isNew = userEvent.Signature is { } signature && used.Find(signature) is null;
         return mayComeAsJob && isNew && _signers.Of(userEvent.Name) is { } signers
-            ? Admit(signers, userEvent.Signature, userEvent.Content, JobPlaceOf(userEvent), wallTime)
+            ? Admit(signers, userEvent, JobPlaceOf(userEvent), wallTime)
             : Admit(userEvent, wallTime);
     }
 
@@ -147,7 +169,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         if (job.Admission is null or { Rejection: Early or Expired }
             || (retry.Number != 0 && job.Admission.Rejection is not null))
         {
-            job.Admission = Admit(signers, job.Signature, job.Content, PlaceOfJob(job), wallTime);
+            job.Admission = Admit(signers, job, PlaceOfJob(job), wallTime);
         }
 
         if (retry.Number == 0)
@@ -196,6 +218,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     /// <param name="jobs">Returns the jobs that have not ended, the most important first.</param>
     public void KeepSignaturesOf(Func<IEnumerable<UserEvent>> jobs) => used.Jobs = () => jobs()
         .Where(job => job.Signature is not null && _signers.Of(job.Name) is not null)
+        .Where(job => !IsKnownAsForged(job))
         .Select(job => (job.Signature!, PlaceOfJob(job)));
 
     /// <param name="target">The filters of the query, as <see cref="EventTarget.Bytes"/>.</param>
@@ -274,8 +297,15 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     /// <inheritdoc cref="ISignatureFile.Save"/>
     public string? Save() => file?.Save();
 
+    private static bool MayBeJob(UserEvent userEvent) =>
+        userEvent is { Role: EventRole.Plain, Origin: { Class: EventClass.Job or EventClass.Waiting, FirstTime: 0 } };
+
     // Stands for the position of a job that is not in the event store. No store has that many events.
     private static ulong JobPlaceOf(UserEvent job) => (job.Id.Mixed >> 2) | (1UL << 63);
+
+    // A job that has a record was verified with a key that may be listed again.
+    private bool IsKnownAsForged(UserEvent job) =>
+        job.Admission is { Signer: null } && used.Find(job.Signature!) != PlaceOfJob(job);
 
     private ulong PlaceOfJob(UserEvent job) => job.IsStored ? PlaceOf(job) : JobPlaceOf(job);
 
@@ -341,10 +371,18 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         return validity.IsEarlyAt(wallTime) ? Early : null;
     }
 
+    private Admission Admit(List<Signer> signers, UserEvent userEvent, ulong position, long wallTime) =>
+        _verified.Remove(userEvent, out (List<Signer> Signers, Admission Found) ahead) && ahead.Signers == signers
+            ? AdmitVerified(ahead.Found, userEvent.Signature, userEvent.Content, position, wallTime)
+            : Admit(signers, userEvent.Signature, userEvent.Content, position, wallTime);
+
     private Admission Admit(
-        List<Signer> signers, Signature? signature, in SignedContent content, ulong position, long wallTime)
+        List<Signer> signers, Signature? signature, in SignedContent content, ulong position, long wallTime) =>
+        AdmitVerified(Verify(signers, signature, content), signature, content, position, wallTime);
+
+    private Admission AdmitVerified(
+        Admission found, Signature? signature, in SignedContent content, ulong position, long wallTime)
     {
-        Admission found = Verify(signers, signature, content);
         if (found.Rejection is not null || content.Kind == SignedKind.Record)
         {
             return found;

@@ -225,6 +225,36 @@ public sealed class SignatureGateTests : ISignatureFile
     }
 
     [Fact]
+    public void A_verification_ahead_holds_only_for_its_event_and_its_keys()
+    {
+        (UserEvent first, UserEvent second) = (Event("deploy", position: 1), Event("deploy", position: 2));
+        UserEvent replay = new(2, first.WireName, first.Payload, false) { Position = 3 };
+        Array.ForEach([first, second, replay], _gate.VerifyAhead);
+        Assert.Empty(_file);
+
+        Assert.Null(_gate.AdmitArrival(new UserEvent(1, first.WireName, [9], false), Start)!.Signer);
+        Assert.Null(_gate.AdmitArrival(first, Start)!.Rejection);
+        Assert.Equal(SignatureGate.Replayed, _gate.AdmitArrival(replay, Start)!.Rejection);
+        _gate.Signers = Of(("deploy", _bob));
+        Assert.Null(_gate.AdmitArrival(second, Start)!.Signer);
+    }
+
+    [Fact]
+    public void A_start_records_the_signatures_that_a_crash_has_lost()
+    {
+        (UserEvent saved, UserEvent lost) = (Event("deploy", position: 1), Event("deploy", position: 3));
+        UserEvent forged = new(2, lost.WireName, [9], false) { Position = 2 };
+        UserEvent replay = new(4, saved.WireName, saved.Payload, false) { Position = 4 };
+        Assert.Null(_gate.Admit(saved, Start)!.Rejection);
+
+        _gate = Open();
+        Array.ForEach([saved, forged, lost, replay], stored => _gate.Recover(stored, Start));
+
+        Assert.Equal(3UL, Open().Used.Find(lost.Signature!));
+        Assert.Null(Open().Admit(lost, Start)!.Rejection);
+    }
+
+    [Fact]
     public void The_signatures_of_jobs_stay_within_the_bound()
     {
         _gate = Open(countMax: 16);
