@@ -131,6 +131,21 @@ public sealed class SignedJobTests
         Assert.Equal(1, _jobs.SuccessCountOf(job));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(3)]
+    public void An_agent_that_has_forgotten_a_signature_does_not_retry_its_replay(int days)
+    {
+        UserEvent job = FailedJob();
+        Assert.Null(_jobs.Retry(_sender, job));
+        _jobs.PassDays(days);
+        _jobs.Flood(_sender, "mail");
+        UserEvent replay = _jobs.Send(_sender, job);
+        _cluster.Run(5);
+
+        Assert.Contains(SignatureGate.BelowFloor, _jobs.Retry(_sender, replay), StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_job_from_the_table_of_a_member_outlasts_other_signatures()
     {

@@ -68,6 +68,12 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
             return CannotRun(job, own);
         }
 
+        // This node may have forgotten the first use, so it neither renews the job nor overrules a worker.
+        if (own == SignatureGate.BelowFloor && (HasExpiredSignature(job) || WasRefusedAsReplay(job)))
+        {
+            return CannotRun(job, own);
+        }
+
         List<string?> refusals = OtherWorkers(job).ConvertAll(worker => RefusalBy(worker, job, retry.Signature));
         if (IsWorker(job))
         {
@@ -80,6 +86,13 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
 
     private static string CannotRun(Job job, string reason) =>
         FailureText.Refusal($"job {job.Id} cannot run, because {reason}: {SendAgain}");
+
+    private static bool WasRefusedAsReplay(Job job)
+    {
+        string reason = job.State.Reason.ToString();
+        return reason == FailureText.Refusal(SignatureGate.Replayed)
+            || reason == FailureText.Refusal(SignatureGate.BelowFloor);
+    }
 
     private static Validity ValidityOf(Job job) => Validity.OfJob(job.Event, job.State.Retry.Signature);
 
