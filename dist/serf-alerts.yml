@@ -157,7 +157,7 @@ groups:
     annotations:
       summary: "The last run of job {{ $labels.name }} has not succeeded"
       description: >-
-        Fix the cause. Then run the job on one server with 'serf once -keep=1s NAME -- COMMAND'. If you have removed the
+        Fix the cause. Then run the job on one server with the command that 'serf top' shows. If you have removed the
         job, run: serf once -forget NAME
   - alert: SerfOnceOverdue
     expr: >
@@ -169,8 +169,8 @@ groups:
     annotations:
       summary: "Job {{ $labels.name }} has not succeeded for {{ $value | humanizeDuration }}"
       description: >-
-        Check that cron starts the job. Run it on one server with 'serf once -keep=1s NAME -- COMMAND'. If you have
-        removed the job, run: serf once -forget NAME
+        Check that cron starts the job. Run its command from the crontab in a terminal on one server. If the key is
+        taken, that prints the command to use. If you have removed the job, run: serf once -forget NAME
   - alert: SerfOnceBlocked
     expr: max by (job) (serf_once_blocked) > 0
     for: 5m

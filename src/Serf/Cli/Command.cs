@@ -45,6 +45,9 @@ internal sealed record CliContext
     /// <summary>The short view of a deploy in a terminal; null if the command prints a full log.</summary>
     public RolloutScreen? Screen { get; set; }
 
+    /// <summary>The command has read a private key, so no ssh agent signs for it.</summary>
+    public bool SignsWithFile { get; set; }
+
     /// <summary>Prints to stderr what a log needs, and a <see cref="Screen"/> leaves out.</summary>
     public void Log(string text) => Error.Write(Screen is null ? text : "");
 

@@ -32,7 +32,7 @@ public sealed class AlarmLifeTests : DeployCluster
         ["a sick server gets another role"] = new(t => t.FailAndUnselect(), "app v2 failed", Aborted, Repeat),
         ["a first deploy fails"] = new(t => t.FailFirstDeploy(), "app v1 failed on web2", Failed, "serf kept -delete app"),
         ["a migration fails"] = new(t => t.FailMigration(), "app v2 failed", Aborted, "serf rollback app v1"),
-        ["a rollback fails"] = new(t => t.FailRollback(), "app v1 is missing on web2", Missing, "serf deploy app v1"),
+        ["a rollback fails"] = new(t => t.FailRollback(), "app v1 is missing on web2", Missing, "serf rollback app v1"),
         ["a rollback leaves a server out"] = new(t => t.Strand(), "app v1 is missing on web2", Missing, "serf deploy app v1"),
         ["a catch-up fails"] = new(t => t.CatchUp("fail"), "app v2 is missing on web2", Missing, "serf deploy app v2"),
         ["a catch-up hangs"] = new(t => t.CatchUp("hang"), "app v2 is missing on web2", Missing, "serf run -stop=.*"),
@@ -40,6 +40,7 @@ public sealed class AlarmLifeTests : DeployCluster
         ["a command fails, and is repeated"] = new(t => t.FailCommand(), "failed on web1, web2", Failed, Repeat),
         ["a command is refused"] = new(t => t.RefuseCommand(), "has reached only 2 of 3 nodes", Aborted, Repeat),
         ["a job fails, and is run by hand"] = new(t => t.FailJob(), "Job backup failed", JobFailed, "serf once .* COMMAND"),
+        ["a job without a period fails"] = new(t => t.FailPlainJob(), "Job plain failed", JobFailed, "serf once .* COMMAND"),
         ["a job fails, and is removed"] = new(t => t.FailJob(), "Job backup failed", JobFailed, "serf once -forget backup"),
         ["a job dies with its server"] = new(t => t.KillJob(), "Job backup failed", JobFailed, "serf once .* COMMAND"),
     };
@@ -239,6 +240,8 @@ public sealed class AlarmLifeTests : DeployCluster
     }
 
     private void FailJob() => Assert.Equal(2, _web2.Cli("once", "-daily=02:30", "backup", "--", "false").ExitCode);
+
+    private void FailPlainJob() => Assert.Equal(2, _web2.Cli("once", "plain", "--", "false").ExitCode);
 
     private void KillJob()
     {

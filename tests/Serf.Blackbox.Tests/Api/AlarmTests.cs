@@ -106,6 +106,8 @@ public sealed class AlarmTests : CommandCluster
         browser.AwaitText("#alarms", "failed on web3\ncheck not passed after 1s (exit status 1): refused");
         browser.AwaitText("#timeline .alarm", "✕ 1 failed, ✓ 1 ok, 1 not begun");
         Assert.Equal(1, (int)browser.Evaluate("document.querySelectorAll('#timeline button').length")!);
+        const string Unread = "summarizeRollout({ batches: [{ nodes: new Map() }], size: 3 }, {}, []).text";
+        Assert.Equal("reading the results…", (string?)browser.Evaluate(Unread));
         browser.Click("#alarms button");
         browser.AwaitText("#results .bad", "refused");
         browser.AwaitText("#results .good", $"{Image} web2");

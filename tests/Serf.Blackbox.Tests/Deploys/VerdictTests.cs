@@ -40,7 +40,54 @@ public sealed class VerdictTests : DeployCluster
 
         AssertEnds(1, "its check on web2. web1 has v1, unchecked.\nTo install it again: serf deploy -force app v1\n$", repeat);
         Assert.DoesNotMatch("not kept|rollback|-expect", repeat.Error);
+        AwaitMatch(web1, 0, "app v1 has not passed its last check on web2. To install it again", "top");
+        AssertEnds(
+            1, "its check on web2. web1 has v1, unchecked.\nTo install it again: serf deploy -force app v1\n$",
+            Anna(web1, "deploy", "-auto-rollback", "app", "v1"));
         AssertEnds(0, "All 2 servers run v1.\n$", Follow(web1, repeat));
+        AwaitMatch(web1, 0, @"(?s)\A(?!.*its last check)", "top");
+    }
+
+    [Fact]
+    public void A_rollback_that_restores_no_server_has_failed()
+    {
+        Machine web1 = TwoServers();
+        Write("fail-web2-v1", "");
+        Write("fail-web2-v2", "");
+
+        CliResult undone = Try(web1, "v2", "-auto-rollback", "-check=true");
+
+        AssertEnds(1, "and its rollback to v1 has failed on web2.*\nMend web2, then run: serf rollback app v1\n$", undone);
+        AwaitMatch(web1, 1, "and run: serf rollback app v1", "kept");
+    }
+
+    [Fact]
+    public void A_sick_server_has_one_warning_and_a_success_without_it_names_the_next_step()
+    {
+        Machine web1 = TwoServers();
+        string fault = Write("fail-web2-v2", "");
+        AssertEnds(1, "has failed on web2", Try(web1, "v2"));
+        AwaitMatch(web1, 0, "(?s)failed on web2.*has not finished, and has stopped", "top");
+        Assert.Single(Regex.Matches(web1.Cli("kept").Error, "Warning: "));
+
+        CliResult partial = Try(web1, "v2", "-expect=1");
+
+        AssertEnds(0, "\nMend web2, then run: serf deploy app v2\n$", partial);
+        File.Delete(fault);
+        AssertEnds(0, "All 2 servers run v2.\n$", Follow(web1, partial));
+    }
+
+    [Fact]
+    public void A_deploy_with_an_unlisted_key_file_ends_with_the_way_out()
+    {
+        Machine web1 = Server("web1", Web);
+        string sign = "-sign=" + PathOf("unlisted");
+        Machine.Succeed(CliResult.Of(Binaries.Ours, "keygen", sign));
+
+        CliResult refused = Try(web1, "v1", sign);
+
+        AssertEnds(1, "serf keygen -public=(?s:.*)\nHave your key added to run_signers.*\n$", refused);
+        Assert.DoesNotContain("ssh-add", refused.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -48,7 +95,8 @@ public sealed class VerdictTests : DeployCluster
     {
         Machine web1 = TwoServers();
 
-        CliResult failed = Try(web1, "v2", "-before=false");
+        CliResult failed = Try(web1, "v2", "-before=echo no such column; false");
+        AssertEnds(1, "so nothing was deployed: no such column\n", failed);
         AssertEnds(1, "v2 has failed in its -before on web1. All 2 servers run v1.\nMend the cause.*\n$", failed);
         Assert.DoesNotContain("0 of 0", failed.Error, StringComparison.Ordinal);
 
@@ -56,6 +104,9 @@ public sealed class VerdictTests : DeployCluster
         deploy.WaitForOutput("web1 | begun");
         deploy.Send(Signal.Interrupt);
         AssertEnds(1, "Last known: all 2 servers run v1.\n-before may be half done.*\n$", ResultOf(deploy));
+        AwaitMatch(web1, 0, "app v2 was stopped before its first batch", "top");
+        AssertEnds(0, "All 2 servers run v1", Anna(web1, "rollback", "app", "v1"));
+        AwaitMatch(web1, 0, @"(?s)\A(?!.*before its first batch)", "top");
 
         Write("fail-web1-v2", "");
         AssertEnds(1, "-before has run on web1, and no rollback undoes that", Try(web1, "v2", "-before=true"));

@@ -18,6 +18,7 @@ internal sealed record Alarm(string Kind, string Name, string Text, string Reaso
     // The kinds of notices.
     public const string Trial = "trial";
     public const string Unfinished = "unfinished";
+    public const string Check = "check";
     public const string Unselected = "unselected";
     public const string Unavailable = "unavailable";
 

@@ -271,7 +271,7 @@ internal sealed class AlarmRules(
                 string text = $"Job {job.Key} {end} on {last.Node}";
                 yield return new Alarm(Alarm.Once, job.Key, text, reason, [last.Node])
                 {
-                    Remedy = Remedies.OfJob(job.Key),
+                    Remedy = Remedies.OfJob(last),
                 };
             }
         }

@@ -30,6 +30,14 @@ internal static class KeptNotices
             yield return trial ?? OfUnfinished(status, turns);
         }
 
+        if (status is { IsUnfinished: false, Record: not null, Verdict: RolloutVerdict.Stopped, Attempt: { } stopped }
+            && stopped.Serial == status.Serial)
+        {
+            string text = $"{status.Name} {stopped.Label} was stopped before its first batch. "
+                + "If it has a -before, that may be half done";
+            yield return Notice(Alarm.Unfinished, status, text, Remedies.OfStoppedAttempt(status));
+        }
+
         if (status.Unselected.Count > 0)
         {
             string text = $"{status.Name} was installed on {NameList.Of(status.Unselected)}, which it no longer "
@@ -48,6 +56,13 @@ internal static class KeptNotices
             string text = $"new nodes cannot get {status.Name}: no live node has its files";
             yield return Notice(Alarm.Unavailable, status, text, "Repeat its command");
         }
+    }
+
+    /// <param name="nodes">They have the kept version, and have failed the check of a repeat.</param>
+    public static Alarm OfFailedCheck(KeptStatus status, List<string> nodes)
+    {
+        string text = $"{status.Name} {status.Versions[0].Label} has not passed its last check on {NameList.Of(nodes)}";
+        return Notice(Alarm.Check, status, text, Remedies.OfFailedCheck(status)) with { Nodes = nodes };
     }
 
     private static Alarm OfUnfinished(KeptStatus status, TurnReport turns)

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.Kept;
+using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
@@ -18,9 +19,15 @@ internal static class Remedies
     // More would not fit on a line.
     private const int NodeFlagCountMax = 5;
 
-    public static string OfJob(string name) =>
-        $"Run it again on a server: serf once -keep=1s {Word(name, "NAME")} -- COMMAND    "
-        + $"If it was removed: serf once -forget {Word(name, "NAME")}";
+    // The key follows from the failure, so it stays while somebody copies it, and changes if that try fails too.
+    public static string OfJob(OnceEnd failure)
+    {
+        long time = Math.Clamp(failure.At, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds());
+        DateTimeOffset day = DateTimeOffset.FromUnixTimeMilliseconds(time);
+        string key = Word(OnceEnd.KeyOfTry(failure.Key, day, time), OnceEnd.KeyOfTry("NAME", day, time));
+        return $"Run it again on a server: serf once {key} -- COMMAND    "
+            + $"If it was removed: serf once -forget {Word(failure.Name, "NAME")}";
+    }
 
     /// <summary>For a rollout that is not kept. Only another run replaces the records of its nodes.</summary>
     public static string OfFailedBatch(ByteString key, List<string> nodes)
@@ -51,6 +58,16 @@ internal static class Remedies
         return $"{Repeat}. To give it up: serf rollback {KeptVersionOf(status)}";
     }
 
+    public static string OfStoppedAttempt(KeptStatus status) =>
+        $"Check that, then repeat its command. To give it up: serf rollback {KeptVersionOf(status)}";
+
+    public static string OfFailedCheck(KeptStatus status) =>
+        $"To install it again: serf deploy -force {KeptVersionOf(status)}";
+
+    /// <summary>Which command repeats a kept version where it has failed. Verdicts name the same one.</summary>
+    public static bool IsRepeatedByRollback(UserEvent version) =>
+        !version.IsDeploy || version.Details is { IsRollback: true };
+
     // The node refuses the retries of a catch-up that a signer has stopped.
     public static string OfInstallation(KeptStatus status, EventId run) =>
         $"Wait for it. If it hangs: serf run -stop={run} && serf deploy {KeptVersionOf(status)}";
@@ -73,6 +90,8 @@ internal static class Remedies
             KeptNode.Stranded => "Repeat the command of the kept version",
             KeptNode.Pending when node.Version == ShortLabel.Unknown => $"Remove or shorten tags of {node.Name}",
             _ when status.LacksFiles => "Start a node that has its files, or repeat its command with them",
+            KeptNode.Failed when IsRepeatedByRollback(status.Record) =>
+                $"Mend the cause, and run: serf rollback {KeptVersionOf(status)}",
             KeptNode.Failed => $"Mend the cause, and run: {install}",
             _ => $"To install it: {install}",
         };

@@ -26,7 +26,8 @@ internal sealed class VersionAlarms(
     private readonly PassedTrial? _trial = summaries.Values.SelectMany(static summary => summary.Trials)
         .FirstOrDefault(trial => status.IsUnfinished && trial.Name == status.Name && trial.Serial == status.Serial);
 
-    public IEnumerable<Alarm> Notices => KeptNotices.Of(status, turns, KeptNotices.OfTrial(status, _trial));
+    public IEnumerable<Alarm> Notices =>
+        KeptNotices.Of(status, turns, KeptNotices.OfTrial(status, _trial)).Concat(FailedChecks());
 
     /// <summary>A rollout goes on, so it is too early to compare.</summary>
     public bool IsChanging()
@@ -145,6 +146,17 @@ internal sealed class VersionAlarms(
     }
 
     private bool HasKeptLabel(string label) => status.Record is { } record && RecordSummary.LabelOf(record) == label;
+
+    private List<Alarm> FailedChecks()
+    {
+        List<string> nodes = status.Nodes.FindAll(HasFailedCheck).ConvertAll(static node => node.Name);
+        return nodes.Count == 0 ? [] : [KeptNotices.OfFailedCheck(status, nodes)];
+    }
+
+    // A node that has run only the check keeps its version.
+    private bool HasFailedCheck(KeptNode node) => node.State == KeptNode.Current
+        && RecordOf(node.Name) is { } record && HasKeptLabel(record.Label)
+        && record.Failure.StartsWith(HealthWait.NotPassed, StringComparison.Ordinal);
 
     private bool IsAboutToChange(RecordSummary recent)
     {

@@ -1,4 +1,5 @@
 using System;
+using System.Globalization;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
@@ -24,6 +25,25 @@ internal sealed record OnceEnd(string Key, long At, string Node, string Failure)
         key.LastIndexOf('@') is > 0 and int at && IsPeriod(key.AsSpan(at + 1)) ? key[..at] : key;
 
     public static bool IsTry(string key) => key.AsSpan(NameOf(key).Length).Contains(TryMark, StringComparison.Ordinal);
+
+    /// <summary>A key of the same job that no call has used. Earlier releases sort it before the next period.</summary>
+    /// <param name="day">Its date stands for the period of a key that has none.</param>
+    /// <param name="number">Tells this try from the others.</param>
+    public static string KeyOfTry(string taken, DateTimeOffset day, long number)
+    {
+        string period = taken;
+        if (IsTry(taken))
+        {
+            period = taken[..taken.LastIndexOf(TryMark, StringComparison.Ordinal)];
+        }
+        else if (NameOf(taken) == taken)
+        {
+            period = taken + "@" + day.DateTime.ToString("s", CultureInfo.InvariantCulture)[..10];
+        }
+
+        // Six digits fit into the longest key.
+        return period + TryMark + (number % 1_000_000).ToString(CultureInfo.InvariantCulture);
+    }
 
     public static OnceEnd Read(ref VarintReader fields) => new(
         ByteText.FromBytes(fields.Text()), (long)fields.Number(long.MaxValue / 2), ByteText.FromBytes(fields.Text()),

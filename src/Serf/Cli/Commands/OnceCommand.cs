@@ -104,23 +104,6 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
         return key + "@" + start.ToString("s", CultureInfo.InvariantCulture) + "Z";
     }
 
-    /// <summary>A key of the same job that no call has used. Earlier releases sort it before the next period.</summary>
-    /// <param name="now">With the offset of the local zone.</param>
-    internal static string KeyOfTry(string taken, DateTimeOffset now, int number)
-    {
-        string period = taken;
-        if (OnceEnd.IsTry(taken))
-        {
-            period = taken[..taken.LastIndexOf(OnceEnd.TryMark, StringComparison.Ordinal)];
-        }
-        else if (OnceEnd.NameOf(taken) == taken)
-        {
-            period = KeyOfDay(taken, _dayMargin, now);
-        }
-
-        return period + OnceEnd.TryMark + number.ToString(CultureInfo.InvariantCulture);
-    }
-
     protected override int Run(CliContext context)
     {
         if (_forget.Value)
@@ -252,13 +235,10 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
     // The taken key will not do even with a short -keep, because each call with it starts that time again.
     private string RepeatCommand(OnceRequest taken)
     {
-        string key = KeyOfTry($"{taken.Key}", Local(DateTimeOffset.UtcNow), RandomNumber());
+        string key = OnceEnd.KeyOfTry($"{taken.Key}", Local(DateTimeOffset.UtcNow), (uint)Guid.NewGuid().GetHashCode());
         string[] of = _of.IsSet ? [$"-of={_of.Value}"] : [];
         string[] words = ["serf", "once", .. ConnectionWords, .. of, key, .. Flags.Arguments[1..]];
         return string.Join(' ', Array.ConvertAll(words, ShellWord.Of));
-
-        // Six digits fit into the longest key.
-        static int RandomNumber() => (int)((uint)Guid.NewGuid().GetHashCode() % 1_000_000);
     }
 
     private int Forget(CliContext context)

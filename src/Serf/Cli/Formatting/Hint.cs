@@ -19,7 +19,8 @@ internal static class Hint
     {
         if (errors.Any(static error => error.Contains(FailureText.UnlistedKey, StringComparison.Ordinal)))
         {
-            Write(context, "give your public key ('ssh-add -L') to a colleague who can deploy, to add it as in "
+            string command = context.SignsWithFile ? "serf keygen -public=FILE" : "ssh-add -L";
+            Write(context, $"give your public key ('{command}') to a colleague who can deploy, to add it as in "
                 + "\"Add and remove people\" in the guide. If you have another key that is listed, use -sign=KEY");
         }
     }

@@ -73,10 +73,11 @@ internal static class KeptList
         Alarm? trial = status.Attempt is { } tried && status.StateOf(tried) == RememberedVersion.Trial
             ? KeptNotices.OfTrial(status, PassedTrial.Of(tried.Record))
             : report.Notices.Find(one => one.Kind == Alarm.Trial && one.Name == $"{status.Name}");
-        return [.. KeptNotices.Of(status, report.Turns, status.IsUniform ? null : trial)];
+        List<Alarm> checks = report.Notices.FindAll(one => one.Kind == Alarm.Check && one.Name == $"{status.Name}");
+        return [.. KeptNotices.Of(status, report.Turns, status.IsUniform ? null : trial), .. checks];
     }
 
-    /// <returns>The alarms and notices of a name. Of those with the same remedy, only the last names it.</returns>
+    /// <returns>The alarms and notices of a name. Those with the same remedy share a line.</returns>
     public static IEnumerable<string> LinesOf(KeptStatus status, AlarmReport report)
     {
         List<Alarm> all = report.Alarms.FindAll(one => one.Kind != Alarm.Once && one.Name == $"{status.Name}");
@@ -84,11 +85,11 @@ internal static class KeptList
         // KeptAftermath says more about these.
         all.RemoveAll(one => one.Nodes.Count > 0 && !one.Nodes.Except(status.Stranded).Any());
         all.AddRange(NoticesOf(status, report).FindAll(notice => !all.Exists(one => one.Text == notice.Text)));
-        foreach ((int index, Alarm alarm) in all.Index())
+        foreach (IGrouping<string, Alarm> same in all.GroupBy(static one => one.Remedy is "" ? one.Text : one.Remedy))
         {
-            bool isLast = all.FindLastIndex(one => one.Remedy == alarm.Remedy) == index;
-            string line = (isLast ? alarm : alarm with { Remedy = "" }).Line;
-            yield return alarm.Kind == Alarm.Trial ? line : "Warning: " + line;
+            IEnumerable<Alarm> first = same.SkipLast(1).Select(static one => one with { Remedy = "" });
+            string line = string.Join("; ", first.Append(same.Last()).Select(static one => one.Line));
+            yield return same.First().Kind == Alarm.Trial ? line : "Warning: " + line;
         }
     }
 

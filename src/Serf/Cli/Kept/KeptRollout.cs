@@ -128,7 +128,8 @@ internal sealed class KeptRollout : IProgressReporter
     /// <summary>Gives the verdict.</summary>
     /// <param name="end">Holds unless a record was sent.</param>
     /// <param name="rollout">Null if it has not come to the batches.</param>
-    public void Conclude(RolloutEnd end, Rollout? rollout, NextCommands next)
+    /// <param name="refusal">See <see cref="RolloutFacts.Refusal"/>.</param>
+    public void Conclude(RolloutEnd end, Rollout? rollout, NextCommands next, string refusal = "")
     {
         if (Planner.HasKept)
         {
@@ -141,7 +142,8 @@ internal sealed class KeptRollout : IProgressReporter
 
         _context.Screen?.Wait("");
         VerdictPrinter printer = Verdicts ?? new(_context);
-        printer.Take(new(FactsOf(end, rollout), next, _context.Screen is null ? null : Terminal.Size.Columns));
+        RolloutFacts facts = FactsOf(end, rollout) with { Refusal = refusal };
+        printer.Take(new(facts, next, _context.Screen is null ? null : Terminal.Size.Columns));
         if (Verdicts is null)
         {
             printer.Print();

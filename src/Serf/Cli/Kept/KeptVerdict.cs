@@ -3,6 +3,7 @@ using System.Linq;
 using Serf.Cli.Formatting;
 using Serf.Cli.Rollouts;
 using Serf.Cli.Run;
+using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
@@ -62,6 +63,12 @@ internal sealed class KeptVerdict(RolloutFacts facts, NextCommands next, int? wi
             return [.. causes, .. Summary($"{failure}, and is not rolled back."), .. Advice(rollsBack: false)];
         }
 
+        // That rollback has only repeated the check.
+        if (NeedsForce && back.Facts.Failures is [_, ..] again && again.TrueForAll(static one => one.WasSkipped))
+        {
+            return [.. causes.Union(back.Causes()), .. Summary(failure + "."), ForceAdvice];
+        }
+
         if (back.Facts.End is not (RolloutEnd.Kept or RolloutEnd.KeptWithoutSick))
         {
             return
@@ -83,7 +90,10 @@ internal sealed class KeptVerdict(RolloutFacts facts, NextCommands next, int? wi
             return facts.UnbegunCount > 0 ? [.. lines, ForceAdvice] : lines;
         }
 
-        lines.AddRange(back.Summary($"{failure}, and is rolled back{back.Exceptions()}."));
+        string end = back.Facts.Failures.Count > 0 && !back.Facts.Succeeded.Exists(facts.HasReached)
+            ? $"its rollback to {back.Facts.Label} {back.Outcome()}"
+            : $"is rolled back{back.Exceptions()}";
+        lines.AddRange(back.Summary($"{failure}, and {end}."));
         List<string> remains = [.. back.SickAdvice(), .. back.Stranded()];
         return [.. lines, .. remains.Count > 0 ? remains : Details()];
     }
@@ -117,7 +127,10 @@ internal sealed class KeptVerdict(RolloutFacts facts, NextCommands next, int? wi
         }
 
         string outcome = facts.IsRollback ? $"{Name} is rolled back" : $"{Title} has succeeded";
-        return [KeptLine(), .. Causes(), .. Summary($"{outcome}{Exceptions()}."), .. OtherVersion()];
+
+        // A server without a result catches up by itself.
+        List<string> advice = facts.Failures.Exists(static one => !one.IsOpen) ? SickAdvice() : OtherVersion();
+        return [KeptLine(), .. Causes(), .. Summary($"{outcome}{Exceptions()}."), .. advice];
     }
 
     private string KeptLine()
@@ -153,9 +166,12 @@ internal sealed class KeptVerdict(RolloutFacts facts, NextCommands next, int? wi
             : [$"{note} No other version is remembered"];
     }
 
-    private List<string> SickAdvice() => facts.Failures is []
-        ? []
-        : [$"Mend {NamesOf(facts.Failures)}, then run: {next.Rollback(ArgumentsOf(facts.Label))}"];
+    private List<string> SickAdvice()
+    {
+        string words = ArgumentsOf(facts.Label);
+        string command = Remedies.IsRepeatedByRollback(facts.Version) ? next.Rollback(words) : next.Deploy(words);
+        return facts.Failures is [] ? [] : [$"Mend {NamesOf(facts.Failures)}, then run: {command}"];
+    }
 
     private List<string> Stranded() =>
         new KeptAftermath(facts.After, next).Stranded() is { } text ? [.. $"Error: {text}".Split('\n')] : [];
@@ -217,7 +233,17 @@ internal sealed class KeptVerdict(RolloutFacts facts, NextCommands next, int? wi
                 .Select(static same =>
                     $"Cause on {NamesOf(same)}: {ServerFailure.CauseOf([.. same.Select(static one => one.Report)])}"),
         ];
-        return facts.Explanation is { } text ? [.. lines, (IsLog ? "Error: " : "Cause: ") + text] : lines;
+        if (facts.Explanation is not { } text)
+        {
+            return lines;
+        }
+
+        if (facts is { Stop: StopReason.BeforeFailed, Migration.Report: { } report })
+        {
+            text = ServerFailure.WithLastLine(text, [report]);
+        }
+
+        return [.. lines, (IsLog ? "Error: " : "Cause: ") + text];
     }
 
     // How to go on if a server is to blame, and not the version.
@@ -256,6 +282,11 @@ internal sealed class KeptVerdict(RolloutFacts facts, NextCommands next, int? wi
         if (facts.End == RolloutEnd.MayBeKept)
         {
             return ["If it is not kept, repeat the command"];
+        }
+
+        if (facts.IsKeyUnlisted && !facts.MayHaveChanged)
+        {
+            return ["Have your key added to run_signers, or repeat the command with -sign=KEY and a listed key"];
         }
 
         if (facts.IsRollback)

@@ -1,6 +1,9 @@
+using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cli.Rollouts;
 using Serf.Cluster;
+using Serf.Cluster.History;
 using Serf.Cluster.Kept;
 using Serf.Rollouts;
 
@@ -50,6 +53,9 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
     /// <inheritdoc cref="RolloutPlanner.Before"/>
     public BeforeStep? Migration { get; init; }
 
+    /// <summary>Why it could not begin; empty if it could.</summary>
+    public string Refusal { get; init; } = "";
+
     /// <summary>The duration, in words.</summary>
     public string Elapsed { get; init; } = "";
 
@@ -67,6 +73,9 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
 
     public bool IsSuperseded => Stop == StopReason.Conflict || After?.Serial > Version.Keep!.Serial;
 
+    public bool IsKeyUnlisted => Failures.Select(static one => HeldNode.FailureOf(one.Report)).Append(Refusal)
+        .Any(static error => error.Contains(FailureText.UnlistedKey, StringComparison.Ordinal));
+
     public bool MayHaveChanged => Succeeded.Count > 0 || Failures.Exists(static one => !one.IsUntouched);
 
     /// <inheritdoc cref="VersionChoice.InheritsChanges"/>
@@ -82,6 +91,8 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
                 || (known is not null && After!.NodesOf(known).Exists(node => FailureOn(node.Name) is null));
         }
     }
+
+    public bool HasReached(string node) => Succeeded.Contains(node) || FailureOn(node) is not null;
 
     /// <returns>Null for none.</returns>
     public ServerFailure? FailureOn(string node) => Failures.Find(one => one.Node == node);

@@ -65,7 +65,7 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
         }
         catch (Exception exception) when (exception is CommandException or RpcClientException)
         {
-            kept.Conclude(RolloutEnd.Stopped, rollout: null, Next);
+            kept.Conclude(RolloutEnd.Stopped, rollout: null, Next, exception.Message);
             throw;
         }
 

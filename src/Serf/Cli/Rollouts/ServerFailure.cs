@@ -45,13 +45,13 @@ internal sealed record ServerFailure(string Node, EventReport Report, EventId? E
 
     /// <param name="reports">They have the same failure.</param>
     /// <returns>That failure, with the last line of the output if they agree on it.</returns>
-    public static string CauseOf(List<EventReport> reports)
-    {
-        string failure = HeldNode.FailureOf(reports[0]);
-        return reports.Select(LastLineOf).Distinct().ToList() is [{ Length: > 0 } line]
+    public static string CauseOf(List<EventReport> reports) => WithLastLine(HeldNode.FailureOf(reports[0]), reports);
+
+    /// <inheritdoc cref="CauseOf"/>
+    public static string WithLastLine(string failure, List<EventReport> reports) =>
+        reports.Select(LastLineOf).Distinct().ToList() is [{ Length: > 0 } line]
             ? $"{failure}: {ScreenText.Cut(line, LineWidthMax)}"
             : failure;
-    }
 
     private static string LastLineOf(EventReport report)
     {

@@ -48,9 +48,11 @@ internal sealed class SigningKey : IDisposable
         byte[] buffer = new byte[FileSizeMax + 1];
         try
         {
-            return source == AgentSource
+            SigningKey key = source == AgentSource
                 ? new SigningKey(new SshAgent(context), null, choose)
                 : Parse(buffer.AsSpan(0, Read(source, buffer, out FileStat stat)), source, stat, context);
+            context.SignsWithFile = key._agent is null;
+            return key;
         }
         catch (SerfException exception)
         {

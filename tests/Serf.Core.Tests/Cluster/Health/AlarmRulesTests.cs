@@ -184,7 +184,7 @@ public sealed class AlarmRulesTests
     [InlineData("anna's", "NAME")]
     [InlineData("a\nb", "NAME")]
     public void A_remedy_is_safe_to_paste(string name, string word) =>
-        Assert.EndsWith("-forget " + word, Remedies.OfJob(name), StringComparison.Ordinal);
+        Assert.EndsWith("-forget " + word, Remedies.OfJob(new(name, long.MaxValue / 2, "n1", "lost")), StringComparison.Ordinal);
 
     [Fact]
     public void A_member_that_cannot_tell_may_have_had_its_batch()
