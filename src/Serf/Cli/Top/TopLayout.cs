@@ -119,7 +119,7 @@ internal static class TopLayout
         List<ScreenRow> rows = [new(summary, ColourOf(state))];
         Table table = new(rows, filter, fieldWidth, lineWidth);
         AlarmReport report = state.Alarms ?? new([], []);
-        AddAlarms(table, report);
+        AddAlarms(table, report, isForScript);
         if (state.NotReadyReason is not (null or RpcNames.Leaving))
         {
             table.Add(Colour.Bad, state.NotReadyReason);
@@ -233,7 +233,7 @@ internal static class TopLayout
     }
 
     // The reason has a row of its own, because the end of a long row is cut off.
-    private static void AddAlarms(Table table, AlarmReport report)
+    private static void AddAlarms(Table table, AlarmReport report, bool isForScript)
     {
         foreach (Alarm alarm in report.Alarms)
         {
@@ -243,7 +243,7 @@ internal static class TopLayout
                 table.Add(Colour.None, "- " + alarm.Reason);
             }
 
-            if (alarm.Remedy.Length > 0)
+            if (alarm.Remedy.Length > 0 && !isForScript)
             {
                 table.AddWrapped(Colour.None, "- " + alarm.Remedy);
             }
