@@ -69,7 +69,7 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
         }
 
         // This node may have forgotten the first use, so it neither renews the job nor overrules a worker.
-        if (own == SignatureGate.BelowFloor && (HasExpiredSignature(job) || WasRefusedAsReplay(job)))
+        if (own == SignatureGate.BelowFloor && (HasExpiredSignature(job) || MayHaveFailedAsReplay(job)))
         {
             return CannotRun(job, own);
         }
@@ -87,10 +87,11 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
     private static string CannotRun(Job job, string reason) =>
         FailureText.Refusal($"job {job.Id} cannot run, because {reason}: {SendAgain}");
 
-    private static bool WasRefusedAsReplay(Job job)
+    // A failure that has reached this node before its job has no reason yet.
+    private static bool MayHaveFailedAsReplay(Job job)
     {
         string reason = job.State.Reason.ToString();
-        return reason == FailureText.Refusal(SignatureGate.Replayed)
+        return reason.Length == 0 || reason == FailureText.Refusal(SignatureGate.Replayed)
             || reason == FailureText.Refusal(SignatureGate.BelowFloor);
     }
 
