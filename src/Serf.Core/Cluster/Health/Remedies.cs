@@ -22,8 +22,9 @@ internal static class Remedies
     // The key follows from the failure, so it stays while somebody copies it, and changes if that try fails too.
     public static string OfJob(OnceEnd failure)
     {
-        long time = Math.Clamp(failure.At, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds());
-        DateTimeOffset day = DateTimeOffset.FromUnixTimeMilliseconds(time);
+        long time = Math.Max(failure.At, 0);
+        long dayNumber = new DateOnly(1970, 1, 1).DayNumber + (time / TimeSpan.MillisecondsPerDay);
+        DateOnly day = DateOnly.FromDayNumber((int)Math.Min(dayNumber, DateOnly.MaxValue.DayNumber));
         string key = Word(OnceEnd.KeyOfTry(failure.Key, day, time), OnceEnd.KeyOfTry("NAME", day, time));
         return $"Run it again on a server: serf once {key} -- COMMAND    "
             + $"If it was removed: serf once -forget {Word(failure.Name, "NAME")}";

@@ -29,7 +29,7 @@ internal sealed record OnceEnd(string Key, long At, string Node, string Failure)
     /// <summary>A key of the same job that no call has used. Earlier releases sort it before the next period.</summary>
     /// <param name="day">Its date stands for the period of a key that has none.</param>
     /// <param name="number">Tells this try from the others.</param>
-    public static string KeyOfTry(string taken, DateTimeOffset day, long number)
+    public static string KeyOfTry(string taken, DateOnly day, long number)
     {
         string period = taken;
         if (IsTry(taken))
@@ -38,7 +38,7 @@ internal sealed record OnceEnd(string Key, long At, string Node, string Failure)
         }
         else if (NameOf(taken) == taken)
         {
-            period = taken + "@" + day.DateTime.ToString("s", CultureInfo.InvariantCulture)[..10];
+            period = taken + "@" + day.ToString("O", CultureInfo.InvariantCulture);
         }
 
         // Six digits fit into the longest key.

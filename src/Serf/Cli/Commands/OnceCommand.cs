@@ -235,7 +235,8 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
     // The taken key will not do even with a short -keep, because each call with it starts that time again.
     private string RepeatCommand(OnceRequest taken)
     {
-        string key = OnceEnd.KeyOfTry($"{taken.Key}", Local(DateTimeOffset.UtcNow), (uint)Guid.NewGuid().GetHashCode());
+        DateOnly today = DateOnly.FromDateTime(Local(DateTimeOffset.UtcNow).DateTime);
+        string key = OnceEnd.KeyOfTry($"{taken.Key}", today, (uint)Guid.NewGuid().GetHashCode());
         string[] of = _of.IsSet ? [$"-of={_of.Value}"] : [];
         string[] words = ["serf", "once", .. ConnectionWords, .. of, key, .. Flags.Arguments[1..]];
         return string.Join(' ', Array.ConvertAll(words, ShellWord.Of));
