@@ -69,7 +69,8 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
         }
 
         // This node may have forgotten the first use, so it neither renews the job nor overrules a worker.
-        if (own == SignatureGate.BelowFloor && (HasExpiredSignature(job) || MayHaveFailedAsReplay(job)))
+        bool mayHaveForgotten = own == SignatureGate.BelowFloor && table.Journal is not null;
+        if (mayHaveForgotten && (HasExpiredSignature(job) || MayHaveFailedAsReplay(job)))
         {
             return CannotRun(job, own);
         }
