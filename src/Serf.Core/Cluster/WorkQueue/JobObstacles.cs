@@ -72,7 +72,7 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
         bool mayHaveForgotten = own == SignatureGate.BelowFloor && table.Journal is not null;
         if (mayHaveForgotten && (HasExpiredSignature(job) || MayHaveFailedAsReplay(job)))
         {
-            return CannotRun(job, own);
+            return CannotRun(job, SignatureGate.BelowFloor);
         }
 
         List<string?> refusals = OtherWorkers(job).ConvertAll(worker => RefusalBy(worker, job, retry.Signature));
