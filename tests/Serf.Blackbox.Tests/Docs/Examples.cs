@@ -8,6 +8,9 @@ internal static class Examples
 {
     public static string Folder { get; } = Path.Combine(Binaries.RepositoryRoot(), "docs", "examples");
 
+    /// <returns>The text of a file of the example deployment.</returns>
+    public static string Deployment(string file) => File.ReadAllText(Path.Combine(Folder, "deployment", file));
+
     public static void CopyTo(string folder)
     {
         foreach (string file in Directory.GetFiles(Folder))

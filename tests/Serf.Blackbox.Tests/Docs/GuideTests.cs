@@ -7,11 +7,13 @@ using Xunit;
 namespace Serf.Blackbox.Docs;
 
 /// <summary>
-/// Runs blocks of docs/guide.md with stand-ins for systemd and the application. Each server has a directory for its
-/// /etc and /srv. <c>make fleet-test</c> runs the whole page on real systems.
+/// Runs blocks of docs/guide.md and the example deployment, with stand-ins for systemd and the application. Each server
+/// has a directory for its files. <c>make fleet-test</c> runs the whole page on real systems.
 /// </summary>
 public sealed class GuideTests : BlackboxTest
 {
+    private const string SystemPath = "/(etc|srv|usr/local/bin|var/lib)/";
+
     private readonly Runbook _readme = new(Path.Combine(Binaries.RepositoryRoot(), "README.md"));
     private readonly Runbook _guide = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "guide.md"));
     private readonly PageShell _shell;
@@ -20,7 +22,7 @@ public sealed class GuideTests : BlackboxTest
     {
         Require.Isolation();
         _shell = Keep(new PageShell(Folder));
-        _shell.Run("mkdir bin build; export PATH=$PWD/bin:$PATH SERF_SIGN=$PWD/me.key");
+        _shell.Run("mkdir bin build; export PATH=$PWD/bin:$PATH SERF_SIGN=$PWD/me.key TMPDIR=$PWD");
         string key = Run("serf keygen -sign=me.key").Trim();
         Write("signers.json", $$"""{ "run_signers": ["me:{{key}}"] }""");
     }
@@ -30,7 +32,7 @@ public sealed class GuideTests : BlackboxTest
     {
         DeployApplication();
 
-        Run("printf \"PGPASSWORD='new one'\" > myapp.env; sh configure.sh v2 myapp.env");
+        Run("printf \"PGPASSWORD='new one'\" > myapp.env; sh deploy/configure.sh v2 myapp.env");
         Assert.Equal("v2 new one web1\nv2 new one web3\n", Run("tail -qn 1 web?/srv/starts"));
 
         StartServer(5);
@@ -45,11 +47,38 @@ public sealed class GuideTests : BlackboxTest
         DeployApplication();
         Run("echo v3 > build/version\n" + _guide["migration"]);
 
-        Run("touch -d yesterday build build/*\n" + _guide["migration"]);
+        Run("touch -d yesterday build build/*; chmod -R g+w build deploy; mkdir build/.git\n" + _guide["migration"]);
         Run(_readme["rollback"]);
 
         Assert.Equal("v2\nv2\n", Versions());
         Run("[ web1/srv/myapp/version -nt build/version ]");
+    }
+
+    [Fact]
+    public void Uploads_survive_a_release_and_a_rollback()
+    {
+        DeployApplication();
+
+        Run("echo cat > web1/srv/myapp/media/photo; mkdir build/media; echo dog > build/media/photo");
+        Run(_guide["migration"] + _readme["rollback"]);
+
+        Assert.Equal("cat\n", Run("cat web1/srv/myapp/media/photo"));
+    }
+
+    [Fact]
+    public void Mistakes_are_named_without_showing_a_secret()
+    {
+        CopyExample();
+        StartServer(1);
+        Write("myapp.env", "# A comment\nPGPASSWORD=open sesame\n");
+
+        Assert.Equal(
+            "Line 2 of myapp.env must have the form NAME='value', without a single quote in the value\n",
+            Run("! " + _guide["config"]));
+        Assert.Contains("Run configure.sh first", Run("! " + _guide["migration"]), StringComparison.Ordinal);
+        Assert.Equal(
+            "JOB_TIME must have the form HH:MM, but is 2.30\n",
+            Run("echo JOB_TIME=2.30 >> deploy/settings.sh; ! " + _guide["cron"]));
     }
 
     [Fact]
@@ -74,36 +103,51 @@ public sealed class GuideTests : BlackboxTest
     public void A_removed_application_is_gone_and_reaches_no_new_server()
     {
         DeployApplication();
+        Run(_guide["cron"]);
 
         // The command would be too long with the test's absolute paths.
-        Run(Regex.Replace(_guide["app-removal"], "/(etc|srv)/", "$1/")
+        Run(Regex.Replace(_guide["app-removal"], SystemPath, "$1/")
             .Replace("rm -rf", $"cd {Folder}/$SERF_SELF_NAME && rm -rf", StringComparison.Ordinal));
         Run("serf deploy later v1 -- true");
         StartServer(5);
         Run("serf wait -node=web5 -tag=kept.later=v1");
 
-        Assert.Equal("", Run("find web? -name 'myapp*'"));
+        Assert.Equal("web1/var/lib/myapp\nweb3/var/lib/myapp\n", Run("find web? -name 'myapp*'"));
     }
 
     [Fact]
     public void Cron_jobs_log_their_errors_and_can_be_repeated_by_hand()
     {
         WriteTool("systemd-cat", """name=$2; shift 2; exec "$@" >> "$name.journal" 2>&1""");
-        WriteTool("backup", "echo no room >&2; exit 1");
-        WriteTool("invoices", "echo sent");
-        StartServer(1);
+        WriteProgram("build/invoices", "#!/bin/sh\necho sent\n");
+        DeployApplication();
+        Run(_guide["cron"]);
+        _shell.Run("export SERF_SELF_NAME=web1 PATH=$PWD/web1/usr/local/bin:$PATH");
 
-        Run("! " + CommandAfter("root", "backup.cron"));
-        Assert.Contains("no room", Recorded("backup.journal"));
+        WriteTool("python3", "echo no room >&2; exit 1");
+        Run("! " + CommandAfter("root", Run("cat web1/etc/cron.d/myapp")));
+        Assert.Contains("no room", Recorded("cleanup.journal"));
 
-        WriteTool("backup", "echo saved");
-        Assert.Equal("saved\n", Run(CommandAfter("sudo", "cron-repeat")));
+        WriteTool("python3", "echo saved");
+        Assert.Equal("saved\n", Run(CommandAfter("sudo", _guide["cron-repeat"])));
 
-        Run(CommandAfter("root", "monthly.cron"));
+        Run(CommandAfter("root", Adapted(_guide["monthly.cron"])));
         Assert.Equal(["sent"], Recorded("invoices.journal"));
 
-        string CommandAfter(string word, string block) =>
-            _guide[block].Split($" {word} ")[1].Replace("/usr/local/bin/", "", StringComparison.Ordinal);
+        static string CommandAfter(string word, string text) => text.Split($" {word} ")[1];
+    }
+
+    private void CopyExample()
+    {
+        Run($"cp -r '{Examples.Folder}/deployment' deploy");
+        foreach (string file in Directory.GetFiles(PathOf("deploy"), "*", SearchOption.AllDirectories))
+        {
+            // The check in configure.sh is in double quotes, but only the server knows its name.
+            string text = Adapted(File.ReadAllText(file));
+            File.WriteAllText(file, Regex.Replace(text, @"(?<=-check=.*)(?=\$SERF_SELF_NAME)", @"\"));
+        }
+
+        Run("echo DRAIN_SECONDS=0 PAUSE_SECONDS=0.01 DOMAIN=localhost >> deploy/settings.sh");
     }
 
     /// <summary>Follows the README's deploy, and the guide up to the release of v2, on web1 and web3.</summary>
@@ -112,15 +156,15 @@ public sealed class GuideTests : BlackboxTest
         WriteTool("systemctl", """
             [ "$1" = restart ] || exit 0
             [ ! -e /etc/myapp.env ] || . /etc/myapp.env
-            echo "$(cat /srv/myapp/version) $PGPASSWORD $HOST" >> /srv/starts
+            echo "$(cat /srv/myapp/version) $PGPASSWORD $NODE_NAME" >> /srv/starts
             """);
         WriteTool("curl", "[ -e /srv/starts ]");
-        WriteTool("runuser", $"""cat version >> '{Folder}/migrations'; [ "$PGPASSWORD" ] && [ ! -e bad-migration ]""");
+        WriteTool("runuser", "shift 3; exec \"$@\"");
+        WriteTool("python3", $"""cat version >> '{Folder}/migrations'; [ "$PGPASSWORD" ] && [ ! -e bad-migration ]""");
         WriteTool("useradd", "");
         WriteTool("chown", "");
-        Write("check.sh", _guide["check.sh"]);
-        Write("migrate.sh", Adapted(_guide["migrate.sh"]));
-        Write("myapp.env", "PGPASSWORD='old'\n");
+        CopyExample();
+        Write("myapp.env", Examples.Deployment("myapp.env.example"));
         StartServer(1);
         StartServer(3);
         Run("serf wait -alive=2; touch build/myapp.service; echo v1 > build/version\n" + Adapted(_readme["deploy"]));
@@ -128,7 +172,7 @@ public sealed class GuideTests : BlackboxTest
     }
 
     private void StartServer(int number) => Run($"""
-        mkdir -p web{number}/srv web{number}/etc/systemd/system
+        mkdir -p web{number}/srv web{number}/etc/systemd/system web{number}/etc/cron.d web{number}/usr/local/bin
         serf agent -node=web{number} -bind=127.0.0.{number} -rpc-addr=127.0.0.{number}:7373 -tag=role=web \
             -config-file=signers.json -event-store=events{number} {(number == 1 ? "" : "-join=127.0.0.1")} > web{number}.log 2>&1 &
         serf wait -rpc-addr=127.0.0.{number}:7373
@@ -137,7 +181,7 @@ public sealed class GuideTests : BlackboxTest
     /// <summary>Moves the paths into the server's directory, and shortens the waits.</summary>
     private string Adapted(string text)
     {
-        string moved = Regex.Replace(text, "/(etc|srv)/", path => $"{Folder}/$SERF_SELF_NAME{path.Value}");
+        string moved = Regex.Replace(text, SystemPath, path => $"{Folder}/$SERF_SELF_NAME{path.Value}");
         return Regex.Replace(moved, @"-pause=\w+", "-pause=10ms").Replace("sleep 5", "sleep 0", StringComparison.Ordinal);
     }
 

@@ -20,7 +20,6 @@ public sealed partial class RecipeTests : BlackboxTest
 
     private readonly Runbook _readme = new(Path.Combine(Binaries.RepositoryRoot(), "README.md"));
     private readonly Runbook _page = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "recipes.md"));
-    private readonly Runbook _guide = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "guide.md"));
     private readonly PageShell _shell;
 
     public RecipeTests()
@@ -232,9 +231,9 @@ public sealed partial class RecipeTests : BlackboxTest
     public void The_cron_job_runs_on_one_node_while_another_is_down()
     {
         Require.Isolation();
-        Install("/usr/local/bin/backup", "#!/bin/sh\necho done >> backups\n");
+        Install("/usr/local/bin/web-run", "#!/bin/sh\necho done >> backups\n");
         Install("/usr/local/bin/systemd-cat", "#!/bin/sh\nshift 2\nexec \"$@\"\n");
-        string line = Relocated(_guide["backup.cron"]).TrimEnd().Split('\n')[^1];
+        string line = FromExample("cron/crontab").TrimEnd().Split('\n')[^1];
         string command = string.Join(' ', line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[6..]);
         for (int node = 1; node <= 3; node++)
         {
@@ -323,6 +322,18 @@ public sealed partial class RecipeTests : BlackboxTest
     [GeneratedRegex(@"(?<![\w/])/(etc|run|srv|usr/local|var)/")]
     private static partial Regex SystemPath();
 
+    /// <summary>A file of the example deployment, for the README's application, which has no <c>config</c>.</summary>
+    private static string FromExample(string file) => Examples.Deployment(file)
+        .Replace(" -tag=kept.@PREFIX@config=.+", "", StringComparison.Ordinal)
+        .Replace("@PREFIX@", "", StringComparison.Ordinal)
+        .Replace("@NAME@", "web", StringComparison.Ordinal)
+        .Replace("@ROLE@", "web", StringComparison.Ordinal)
+        .Replace("@PORT@", "8080", StringComparison.Ordinal)
+        .Replace("@DOMAIN@", "_", StringComparison.Ordinal)
+        .Replace("@JOB_NAME@", "backup", StringComparison.Ordinal)
+        .Replace("@JOB_TIME@", "02:30", StringComparison.Ordinal)
+        .Replace("listen 80", "listen 81", StringComparison.Ordinal);
+
     private string Relocated(string text) => SystemPath().Replace(text, path => Folder + path.Value);
 
     /// <param name="path">The path on a real machine, which is also the name of the block on the page.</param>
@@ -378,7 +389,8 @@ public sealed partial class RecipeTests : BlackboxTest
     {
         string temporary = string.Concat(((string[])["client_body", "proxy", "fastcgi", "uwsgi", "scgi"])
             .Select(kind => $"{kind}_temp_path {Folder}/nginx; "));
-        Install("/etc/nginx/conf.d/web.conf", "");
+        Install("/etc/nginx/conf.d/web.conf", "upstream web { server 127.0.0.1:8080 down; }");
+        Install("/etc/nginx/conf.d/site.conf", FromExample("balancer/site.conf"));
         string settings = Install("/etc/nginx/nginx.conf", $$"""
             user root root; daemon off; pid {{Folder}}/nginx.pid; events { }
             http {
@@ -390,9 +402,8 @@ public sealed partial class RecipeTests : BlackboxTest
         WriteProgram(Relocated("/usr/local/bin/nginx"), $"#!/bin/sh\nexec {program} -e stderr -c {settings} \"$@\"\n");
         Run("usr/local/bin/nginx > nginx.log 2>&1 &");
         Await("ls nginx.pid", "nginx.pid");
-        string script = _guide["write-nginx"].Replace("listen 80", "listen 81", StringComparison.Ordinal);
-        Install("/usr/local/bin/write-nginx", script);
-        StartUnit("serf-nginx.service", text: _guide["serf-nginx.service"]);
+        Install("/usr/local/bin/web-upstream", FromExample("balancer/upstream"));
+        StartUnit("web-upstream.service", text: FromExample("balancer/upstream.service"));
     }
 
     /// <summary>Writes the README's script, a build, a signing key, and what stands in for systemd.</summary>

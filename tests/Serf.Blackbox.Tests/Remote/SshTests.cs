@@ -95,14 +95,15 @@ public sealed class SshTests : BlackboxTest
     {
         string page = File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "docs", "guide.md"));
         string options = Regex.Match(page, @"^restrict\S* \S*", RegexOptions.Multiline).Value;
-        string job = Write("job.sh", Regex.Match(page, "```bash ci-job\n(set -e[^`]*)").Groups[1].Value);
+        string job = Write("job.sh", Regex.Match(page, "```bash ci-job\n([^`]*)").Groups[1].Value);
 
         Expect(@"(?s)web2 \| deployed\n.*2 of 2 nodes succeeded\nKept app v2(?!.*status)", $"""
             sed -i 's/^/{options} /' admin/.ssh/authorized_keys
             key=$(cat anna/.ssh/id_ed25519) host=$(cat anna/.ssh/known_hosts)
             rm anna/.ssh/id_ed25519* anna/.ssh/known_hosts
+            cp -r '{Docs.Examples.Folder}/deployment' anna/deploy
             echo 'echo deployed' >anna/deploy.sh
-            echo 'serf deploy -file=deploy.sh app "$1" -- sh deploy.sh' >anna/release.sh
+            echo 'serf deploy -file=deploy.sh app "$1" -- sh deploy.sh' >anna/deploy/release.sh
             anna env -u SSH_AUTH_SOCK DEPLOY_KEY="$key" HOST_KEY="$host" VERSION=v2 sh -c "$(cat {job})"
             """);
         Expect(@"\Aserf-dial-stdio 1 \S+\n\z", "anna ssh web1 id </dev/null");

@@ -13,12 +13,6 @@ step() {
     follow docs/guide.md "$1"
 }
 
-# save NAME: the reader saves this block on the workstation.
-save() {
-    turn_to "$1"
-    block docs/guide.md "$1" >"$home/$1"
-}
-
 # exits_with_1 WHAT COMMANDS: as `locally`, but the last command must fail.
 exits_with_1() {
     locally "$1" "status=0; $2 || status=\$?; [ \$status = 1 ]"
@@ -82,15 +76,14 @@ remove_database
 say "When a deploy goes wrong"
 echo bad >"$home/build/version"
 touch "$directory/web2/etc/breaks-bad"
-exits_with_1 'a deploy fails on web2' "sed s/-check-timeout=1m/-check-timeout=15s/ release.sh >hasty.sh; sh hasty.sh bad"
+adapt CHECK_TIMEOUT=15s
+exits_with_1 'a deploy fails on web2' 'sh deploy/release.sh bad'
 said 'web2.*error: 500'
 serves v4 $members
 locally 'the old version is kept everywhere' 'serf kept'
 
 say "Put a load balancer in front"
-save write-nginx
-save serf-nginx.service
-sed -i 's/-tag=kept.app=.+/& -tag=kept.config=.+/' "$home/serf-nginx.service"
+adapt CHECK_TIMEOUT=1m DRAIN_SECONDS=5
 add_server lb1
 step balancer
 balancer=lb1
@@ -122,11 +115,12 @@ say "Open the dashboard"
 step dashboard
 locally 'it opens on the workstation' 'curl -fsS http://127.0.0.1:7374/ | grep -i "<title>"'
 
-# These systems have no Prometheus. AlertTests runs a real one with the same two files.
+# These systems have no Prometheus. example.sh runs a real one.
 say "Get alerts"
-mkdir "$home/dist" "$directory/web1/etc/prometheus"
-cp "$parts/../../../dist/prometheus.yml" "$parts/../../../dist/serf-alerts.yml" "$home/dist"
-printf '[Service]\nExecStart=sleep infinity\n' >"$directory/web1/etc/systemd/system/prometheus.service"
+ln -s /bin/true "$directory/web1/usr/bin/promtool"
+for unit in prometheus prometheus-blackbox-exporter; do
+    printf '[Service]\nExecStart=sleep infinity\n' >"$directory/web1/etc/systemd/system/$unit.service"
+done
 step alerts
 host=web1
 for one in $members lb1; do check "it can scrape $one" "curl -fsS $(address_of "$one"):7374/metrics | grep '^serf_ready 1'"; done
@@ -152,40 +146,26 @@ refuses_bob web5
 say "Deploy from CI"
 step ci-key
 turn_to authorized_keys
-host=web1
-check 'admin exists' 'useradd -m admin && mkdir ~admin/.ssh && echo "admin ALL=(ALL) NOPASSWD: ALL" >/etc/sudoers.d/admin'
-block docs/guide.md authorized_keys | sed "s|ssh-ed25519 .*|$(cat "$home/ci.pub")|" \
-    >"$directory/web1/home/admin/.ssh/authorized_keys"
+add_ci_login
 turn_to ci-job
-block docs/guide.md ci-job >"$home/job.sh"
 echo v5 >"$home/build/version"
 begin_load lb1:80
-host=laptop
-check 'the job deploys, as a user who has only its variables' 'useradd -m runner && cd ~runner &&
-    cp -r ~anna/job.sh ~anna/release.sh ~anna/deploy.sh ~anna/check.sh ~anna/migrate.sh ~anna/build ~anna/out . &&
-    runuser -u runner -- env -i PATH="$PWD/out:/usr/bin" HOME="$PWD" VERSION=v5 DEPLOY_KEY="$(cat ~anna/ci)" \
-        HOST_KEY="web1 $(ssh-keyscan -t ed25519 web1 | cut -d" " -f2-)" sh job.sh </dev/null'
+run_ci_job v5 022
 serves v5 $members
 end_load
 [ "$failures" = 0 ] || fail "$failures requests have failed"
 
 say "Run a cron job on one server"
-save backup.cron
-printf '#!/bin/sh\necho ran >>/var/log/backups\necho saved >&2\n' >"$home/backup"
+adapt "JOB='echo ran >>media/runs; echo saved >&2'"
 step cron
-
-# These systems have no cron, so the test starts the installed line.
-for host in $members; do
-    check 'the job starts' 'export $(head -n 1 /etc/cron.d/backup)
-        sh -c "$(sed -n "s/.*  root  //p" /etc/cron.d/backup)" || [ $? = 3 ]'
-done
-[ "$(cat "$directory"/web?/var/log/backups)" = ran ] || fail 'the job has not run exactly once'
+start_cron_job myapp
+[ "$(cat "$directory"/web?/var/lib/myapp/media/runs)" = ran ] || fail 'the job has not run exactly once'
 step cron-log
-said 'backup.*: saved'
+said 'cleanup.*: saved'
 step cron-repeat
-[ "$(cat "$directory"/web?/var/log/backups | wc -l)" = 2 ] || fail 'the job has not run again'
+[ "$(cat "$directory"/web?/var/lib/myapp/media/runs | wc -l)" = 2 ] || fail 'the job has not run again'
 host=web1
-has_period="curl -fsS localhost:7374/metrics >/tmp/metrics && grep -c 'serf_once_period_seconds.*backup' /tmp/metrics | grep -x"
+has_period="curl -fsS localhost:7374/metrics >/tmp/metrics && grep -c 'serf_once_period_seconds.*cleanup' /tmp/metrics | grep -x"
 await 'it expects the job' "$has_period 1"
 step cron-forget
 await 'it has forgotten the job' "$has_period 0"
@@ -197,7 +177,7 @@ say "A changed secret restarts the application"
 secret=$(cat /proc/sys/kernel/random/uuid)
 echo "SECRET=$secret" >>"$home/myapp.env"
 begin_load lb1:80
-locally 'it is deployed' 'sh configure.sh v2 myapp.env'
+locally 'it is deployed' 'sh deploy/configure.sh v2 myapp.env'
 has_secret="grep -z SECRET=$secret /proc/\$(systemctl show -P MainPID myapp)/environ"
 for host in $members; do check 'the application has the secret' "$has_secret"; done
 end_load
@@ -221,7 +201,7 @@ host=web5
 check 'the application has stopped' '! systemctl is-active myapp'
 step role-back
 serves v5 web5
-await 'it has the secret and the cron job' "$has_secret && [ -e /etc/cron.d/backup ]"
+await 'it has the secret and the cron job' "$has_secret && [ -e /etc/cron.d/myapp ]"
 end_load
 [ "$failures" = 0 ] || fail "$failures requests have failed"
 
@@ -252,7 +232,7 @@ key=$(cat "$home/new.key")
 forget web4
 is_shut_out after web1 web3 lb1
 host=lb1
-await 'the load balancer has dropped web4' '! grep -F 10.0.0.4: /etc/nginx/conf.d/web.conf'
+await 'the load balancer has dropped web4' 'grep -cF 10.0.0.4: /etc/nginx/conf.d/myapp.conf | grep -x 0'
 locally 'the token is worthless' '! ssh web4 sudo serf join -timeout=5s - <token'
 come_up web5
 step late
@@ -272,7 +252,7 @@ join_bare web6
 for name in app cron config; do all_have $name $members; done
 all_have team $members lb1
 serves v5 web6
-check 'it has the secret and the cron job' "$has_secret && [ -e /etc/cron.d/backup ]"
+check 'it has the secret and the cron job' "$has_secret && [ -e /etc/cron.d/myapp ]"
 refuses_bob web6
 
 say "Remove an application"

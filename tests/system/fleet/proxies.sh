@@ -1,9 +1,15 @@
-# Sourced by run.sh: the recipes' HAProxy on port 80, and the guide's nginx on port 81.
+# Sourced by run.sh: the recipes' HAProxy on port 80, and the example's nginx on port 81.
 
 # put PATH: installs the recipes' file of that name on the current system.
 put() {
     block docs/recipes.md "$1" >"$directory/$host$1"
     case $1 in *.service) ;; *) chmod 755 "$directory/$host$1" ;; esac
+}
+
+# nginx_file NAME: prints a file of the example's load balancer, for the README's application, which has no `config`.
+nginx_file() {
+    sed 's/@NAME@/web/g; s/@ROLE@/web/; s/@PORT@/8080/; s/@DOMAIN@/_/; s/@PREFIX@//g; s/ -tag=kept.config=.+//
+        s/listen 80/listen 81/' "$example/balancer/$1"
 }
 
 # start_balancers [FILTER]: web6 joins and starts both, with this further flag for `serf watch`.
@@ -16,9 +22,11 @@ start_balancers() {
     put /usr/local/bin/write-haproxy
     put /etc/systemd/system/serf-haproxy.service
     sed -i "s/serf watch/& $(block docs/recipes.md filter) ${1:-}/" "$units/serf-haproxy.service"
-    block docs/guide.md serf-nginx.service | sed "s/serf watch/& ${1:-}/" >"$units/serf-nginx.service"
-    block docs/guide.md write-nginx | sed 's/listen 80/listen 81/' >"$directory/$host/usr/local/bin/write-nginx"
-    chmod 755 "$directory/$host/usr/local/bin/write-nginx"
+    nginx_file upstream.service | sed "s/serf watch/& ${1:-}/" >"$units/serf-nginx.service"
+    nginx_file site.conf >"$directory/$host/etc/nginx/sites-enabled/web"
+    echo 'upstream web { server 127.0.0.1:8080 down; }' >"$directory/$host/etc/nginx/conf.d/web.conf"
+    nginx_file upstream >"$directory/$host/usr/local/bin/web-upstream"
+    chmod 755 "$directory/$host/usr/local/bin/web-upstream"
     check 'the load balancers start' 'rm /etc/nginx/sites-enabled/default && systemctl daemon-reload &&
         systemctl enable --now nginx && systemctl enable --now serf-haproxy serf-nginx'
 }

@@ -8,6 +8,7 @@ shift
 parts=$(dirname "$(realpath "$0")")
 . "$parts/../debian/systems.sh"
 . "$parts/fleet.sh"
+. "$parts/deployment.sh"
 . "$parts/proxies.sh"
 
 follow_readme() {
@@ -33,13 +34,13 @@ start_over() {
     [ "$is_untouched" = false ] || return 0
     say "Starting over"
     for old in $members $balancer laptop; do power_off "$old"; done
-    rm -rf "${directory:?}"/web? "$directory"/web?? "$directory/laptop"
+    rm -rf "${directory:?}"/web? "$directory"/web?? "$directory/lb1" "$directory/laptop"
     follow_readme
 }
 
 follow_readme
 is_untouched=true
-[ $# -gt 0 ] || set -- patching lifetime reboots balancer turns application guide
+[ $# -gt 0 ] || set -- patching lifetime reboots balancer turns application example guide
 for part; do
     . "$parts/$part.sh"
     is_untouched=false

@@ -3,7 +3,7 @@
 # A second workstation, which enters the cluster through web2.
 add_desktop() {
     add_system desktop
-    cp -a "$home/.ssh" "$home/out" "$home/exports" "$directory/desktop/home/anna"
+    cp -a "$home/.ssh" "$home/out" "$home/deploy" "$home/exports" "$directory/desktop/home/anna"
     echo 'export SERF_RPC_ADDR=ssh://web2' >>"$directory/desktop/home/anna/exports"
     boot desktop 10.0.0.13
     as_anna 'ssh-agent -a agent.sock >/dev/null && ssh-add -q' desktop
@@ -54,6 +54,8 @@ cluster_block() {
 start_over
 
 say "Two workstations, and load balancers that follow two names"
+copy_example
+adapt PAUSE_SECONDS=2
 add_desktop
 for host in $members; do
     mkdir "$directory/$host/etc/systemd/system/myapp.service.d"
@@ -64,7 +66,8 @@ ExecStartPre=+sh -c 'echo $(cut -d" " -f1 /proc/uptime) %H >>/var/log/starts'
 END
     inside 'systemctl daemon-reload'
 done
-locally 'config c1 is deployed' "$(config c1 | sed s/-batch=1/-batch=100%/)"
+adapt BATCH=100%
+locally 'config c1 is deployed' "$(config c1)"
 start_balancers '-tag=kept.config=.+'
 
 say "app and config at the same moment"

@@ -29,7 +29,7 @@ def index(_: HttpRequest) -> HttpResponse:
 
 
 settings.configure(
-    ALLOWED_HOSTS=["localhost"],
+    ALLOWED_HOSTS=["localhost", "lb1"],
     DATABASES={"default": {"ENGINE": "django.db.backends.postgresql", "NAME": "shop"}},
     INSTALLED_APPS=["store"],
     ROOT_URLCONF=__name__,

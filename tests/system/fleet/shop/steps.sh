@@ -62,20 +62,21 @@ table_row() {
 add_shop() {
     say "Prepare an application with a database"
     locally 'it has a directory' 'mkdir -p build/store/migrations && touch build/store/{,migrations/}__init__.py'
-    cp "$parts/shop/manage.py" "$parts/shop/myapp.service" "$shop"
+    cp "$parts/shop/manage.py" "$shop"
     write_migration tables '' 'CREATE TABLE products (name text); CREATE TABLE visits (version text, server text)'
+    turn_to copy
+    copy_example
+    adapt "START='python3 manage.py runserver --noreload 8080'" DRAIN_SECONDS=0 PAUSE_SECONDS=1
     step forget
     serves v1 $members
 
     say "Deploy configuration and secrets"
     printf "PGHOST=db1\nPGUSER=shop\nPGPASSWORD='%s'\n" "$password" >"$home/myapp.env"
     step config
-    for host in $members; do check 'it has a value of its own' "grep -x HOST=$host /etc/myapp.env"; done
+    for host in $members; do check 'it has a value of its own' "grep -x \"NODE_NAME='$host'\" /etc/myapp.env"; done
 
     say "Deploy and roll back"
     echo v2 >"$shop/version"
-    save check.sh
-    save migrate.sh
     step release
     sells v2:0 $members
     [ "$(table_row '1,$' | wc -l)" = 3 ] || fail 'the table has changed'
@@ -111,7 +112,9 @@ migrate_shop() {
 crash_shop() {
     say "A release that crashes after its first check"
     echo crashes >"$shop/version"
-    exits_with_1 'the deploy fails' 'sh release.sh crashes'
+    adapt PAUSE_SECONDS=5
+    exits_with_1 'the deploy fails' 'sh deploy/release.sh crashes'
+    adapt PAUSE_SECONDS=1
     said 'failed: after the pause'
     said 'the shop has crashed'
     selects "SELECT count(DISTINCT server) FROM visits WHERE version = 'crashes'" 1
@@ -124,8 +127,7 @@ try_version() {
     say "Try a version on one server"
     others=$(echo "$members" | sed 's/ web3//')
     echo v4 >"$shop/version"
-    cp "$parts/myapp.service" "$shop"
-    printf '[Service]\nEnvironmentFile=-/etc/myapp.env\n' >>"$shop/myapp.service"
+    adapt "START='python3 app.py'"
     step trial
     said 'app v4 is on trial on web3; v3 stays kept'
     serves v4 web3
@@ -144,6 +146,6 @@ try_version() {
 
 # Later releases have nothing to migrate.
 remove_database() {
-    : >"$shop/manage.py"
+    adapt MIGRATE=true
     power_off db1
 }

@@ -1,0 +1,20 @@
+groups:
+- name: site
+  rules:
+  - alert: SiteDown
+    expr: probe_success{job="site"} == 0
+    for: 1m
+    annotations:
+      summary: "{{ $labels.instance }} does not answer, or answers with an error"
+      description: Read the journals of the application and of nginx, and check the certificate.
+  - alert: SiteNotProbed
+    expr: up{job="site"} == 0
+    for: 5m
+    annotations:
+      summary: "Nothing tests whether {{ $labels.instance }} is up"
+      description: Start prometheus-blackbox-exporter on the server that runs Prometheus.
+  - alert: SiteCertificateExpires
+    expr: probe_ssl_earliest_cert_expiry{job="site"} - time() < 14 * 24 * 3600
+    annotations:
+      summary: "The certificate of {{ $labels.instance }} expires within two weeks"
+      description: Renew it, and run balance.sh with a new version.

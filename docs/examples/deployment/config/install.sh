@@ -1,0 +1,19 @@
+# Creates the application's user, installs the secrets, and restarts the application if it is already installed.
+set -eu
+. ./settings.sh
+
+data=/var/lib/${NAME:?}
+id "$APP_USER" > /dev/null 2>&1 || useradd --system --home-dir "$data" "$APP_USER"
+mkdir -p "$data"
+chown "$APP_USER" "$data"
+install run "/usr/local/bin/$NAME-run"
+
+install -m 600 secrets.env "/etc/$NAME.env.new"
+# Add values that differ between servers here. Each tag has a variable too, such as $SERF_TAG_ROLE.
+printf "\nNODE_NAME='%s'\n" "$SERF_SELF_NAME" >> "/etc/$NAME.env.new"
+mv "/etc/$NAME.env.new" "/etc/$NAME.env"
+
+if [ -e "/srv/$NAME" ]; then
+    sleep "$DRAIN_SECONDS"
+    systemctl restart "$NAME"
+fi

@@ -1,0 +1,46 @@
+# All settings of this deployment. The servers get this file too, so put no secret into it.
+# shellcheck disable=SC2034
+
+# The name of the systemd service and of its files, such as /srv/myapp. Use only letters, digits and hyphens.
+NAME=myapp
+# The application runs as this user, which configure.sh creates, on the servers that have this role tag.
+APP_USER=webapp
+ROLE=web
+# The directory with your built code, relative to where you run release.sh.
+BUILD=build
+
+# START, MIGRATE and JOB run in the code's directory, as APP_USER, with your secrets in the environment.
+# START is one command that stays in the foreground. The load balancer and localhost must both reach its port.
+PORT=8080
+START="gunicorn --bind 0.0.0.0:$PORT mysite.wsgi"
+# Without a database, set this to true.
+MIGRATE='python3 manage.py migrate'
+# The code is read-only, except for these directories, such as 'storage log tmp'. They start empty, and survive deploys.
+WRITABLE='media'
+
+# A page that fails when the application cannot work, and how long a server may take to serve it after a restart.
+CHECK_PATH=/
+CHECK_TIMEOUT=1m
+# How many servers are updated at once. Take at most half, or the load balancer assumes an outage and keeps using them.
+BATCH=1
+# The wait before a restart. Allow one second for the load balancer to drop the server, plus your slowest request.
+DRAIN_SECONDS=5
+# The wait before a server's second check. Make it longer than a bad release usually survives.
+PAUSE_SECONDS=5
+
+# The site's name in DNS, which must lead to the load balancer.
+DOMAIN=www.example.com
+# For HTTPS, the path of a PEM file on your workstation, with the certificate chain and then the private key.
+CERTIFICATE=
+
+# A daily job, and its local time as HH:MM. No other job in the cluster may have the same name.
+JOB_NAME=cleanup
+JOB_TIME=02:30
+JOB='python3 manage.py clearsessions'
+
+# Where ci.sh logs in.
+CI_ADDR=ssh://admin@web1
+
+# The deploys are named config, app, balancer and cron. A further application in the same cluster needs a prefix
+# for these names, such as blog-, and its own NAME, APP_USER, PORT, DOMAIN and JOB_NAME.
+PREFIX=

@@ -1,0 +1,45 @@
+# Sourced by run.sh: the workstation's copy of docs/examples/deployment, and what stands in for CI and cron.
+# run.sh shares its variables with this file, and the systems expand what is in single quotes.
+# shellcheck shell=sh disable=SC2016,SC2034,SC2154
+
+example=$parts/../../../docs/examples/deployment
+
+copy_example() {
+    mkdir -p "$home/docs/examples" "$home/dist"
+    cp -r "$example" "$home/docs/examples"
+    cp "$parts/../../../dist/serf-alerts.yml" "$home/dist"
+    follow docs/guide.md copy
+    adapt DOMAIN=lb1
+}
+
+# adapt NAME=VALUE...: changes settings of the copy.
+adapt() {
+    printf '%s\n' "$@" >>"$home/deploy/settings.sh"
+}
+
+add_ci_login() {
+    host=web1
+    check 'admin exists' 'useradd -m admin && mkdir ~admin/.ssh && echo "admin ALL=(ALL) NOPASSWD: ALL" >/etc/sudoers.d/admin'
+    block docs/guide.md authorized_keys | sed "s|ssh-ed25519 .*|$(cat "$home/ci.pub")|" \
+        >"$directory/web1/home/admin/.ssh/authorized_keys"
+}
+
+# run_ci_job VERSION UMASK: runs the job in a fresh checkout, as a new user who has only its variables.
+run_ci_job() {
+    block docs/guide.md ci-job >"$home/job.sh"
+    host=laptop
+    check "CI deploys $1" "version=$1 user=runner$2 mask=$2"'
+        useradd -m $user && cd /home/$user && umask $mask &&
+        cp -r ~anna/job.sh ~anna/deploy ~anna/build ~anna/out . && chown -R $user . &&
+        runuser -u $user -- env -i PATH="$PWD/out:/usr/bin" HOME="$PWD" VERSION=$version DEPLOY_KEY="$(cat ~anna/ci)" \
+            HOST_KEY="web1 $(ssh-keyscan -t ed25519 web1 | cut -d" " -f2-)" sh job.sh </dev/null'
+}
+
+# start_cron_job NAME: these systems have no cron, so this starts the installed line on each web server.
+start_cron_job() {
+    for host in $members; do
+        check 'the job starts' "file=/etc/cron.d/$1"'
+            export $(grep ^PATH= $file)
+            sh -c "$(sed -n "s/^[0-5][0-9] [0-2][0-9] [*] [*] [*]  root  //p" $file)" || [ $? = 3 ]'
+    done
+}
