@@ -175,7 +175,10 @@ internal abstract class Command(FlagSet flags)
         {
             fail(MisplacedTokens.Hide(Failure + exception.Message) + "\n");
             bool lacksStore = exception is RpcClientException { Kind: RpcErrorKind.NoEventStore };
-            WriteNextStep(context, lacksStore ? StoreAdvice : (exception as RpcClientException)?.NextStep);
+
+            // In a pipe, a failed connection prints exactly what HashiCorp Serf does.
+            string? nextStep = context.IsErrorTerminal ? (exception as RpcClientException)?.NextStep : null;
+            WriteNextStep(context, lacksStore ? StoreAdvice : nextStep);
             Hint.UnlistedKey(context, [exception.Message]);
         }
 
