@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System.IO;
 using System.Linq;
 using Serf.Compare.Agents;
 using Serf.Compare.Measures;
@@ -12,7 +13,9 @@ namespace Serf.Compare.Broker;
 internal sealed class EventSpeed(string releasePath) : Measure
 {
     private const int ReceiverCount = 4;
-    private const int TrialCount = 10_000;
+
+    // Several times what a store holds.
+    private const int TrialCount = 300_000;
     private const string Subject = "events, 5 nodes";
 
     private static readonly Figure _toRedis = BrokerFigures.Ratio("events a second, 5 nodes / Valkey's or Redis's");
@@ -61,8 +64,13 @@ internal sealed class EventSpeed(string releasePath) : Measure
     {
         using ProductionSetup setup = new();
 
+        // A store with room would put off its packing until the burst is over.
+        string smallStore = setup.PathOf("store.json");
+        File.WriteAllText(smallStore, """{"event_store_size": "4MiB"}""");
+
         // A member gets the full rate only when it has answered a ping.
-        using AgentCluster cluster = setup.Init(binary, ReceiverCount + 1).Settled(ReceiverCount);
+        using AgentCluster cluster = setup.Init(binary, ReceiverCount + 1, _ => [$"-config-file={smallStore}"])
+            .Settled(ReceiverCount);
         using EventLoad events = EventLoad.ToOthers(cluster.Nodes);
         return Loads.Sustained(events, TrialCount, cluster.Processes);
     }
