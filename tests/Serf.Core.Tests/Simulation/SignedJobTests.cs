@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Jobs;
 using Xunit;
@@ -132,9 +133,9 @@ public sealed class SignedJobTests
     }
 
     [Theory]
-    [InlineData(0)]
-    [InlineData(3)]
-    public void An_agent_that_has_forgotten_a_signature_does_not_retry_its_replay(int days)
+    [InlineData(0, false)]
+    [InlineData(3, true)]
+    public void An_agent_that_has_forgotten_a_signature_leaves_it_to_the_worker_but_does_not_renew_it(int days, bool refuses)
     {
         UserEvent job = FailedJob();
         Assert.Null(_jobs.Retry(_sender, job));
@@ -143,7 +144,35 @@ public sealed class SignedJobTests
         UserEvent replay = _jobs.Send(_sender, job);
         _cluster.Run(5);
 
-        Assert.Contains(SignatureGate.BelowFloor, _jobs.Retry(_sender, replay), StringComparison.Ordinal);
+        string? refusal = _jobs.Retry(_sender, replay);
+
+        Assert.Equal(refuses, refusal is not null);
+        Assert.Contains(SignatureGate.BelowFloor, refusal ?? ReasonOf(replay), StringComparison.Ordinal);
+        Assert.Equal(1, _jobs.SuccessCountOf(job));
+    }
+
+    [Theory]
+    [InlineData("mail")]
+    [InlineData("deploy")]
+    public void A_signature_of_an_unlisted_key_is_still_unused_after_a_restart_with_that_key(string name)
+    {
+        _sender.SignedNames.Clear();
+        _worker.Handlers.Add("user:deploy=deploy");
+        _worker.ListsSigner = false;
+        _cluster.Form(2);
+        _cluster.Run(5);
+        UserEvent refused = _jobs.Send(_sender, _jobs.Sign(_sender, ByteString.FromText(name), Signature.EventLimit));
+        _cluster.Run(10);
+        _worker.ListsSigner = true;
+        _cluster.Restart(_worker.Agent!, isOrderly: false, downSeconds: 1);
+        _cluster.Run(20);
+        Assert.Equal(0, _jobs.SuccessCountOf(refused));
+
+        _jobs.Send(_sender, refused);
+        _jobs.Send(_sender, refused);
+        _cluster.Run(10);
+
+        Assert.Equal(1, _jobs.SuccessCountOf(refused));
     }
 
     [Fact]

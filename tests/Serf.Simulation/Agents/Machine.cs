@@ -57,6 +57,9 @@ internal sealed class Machine
     /// <summary>The names in <c>signers</c>.</summary>
     public List<string> SignedNames { get; } = [];
 
+    /// <summary>Its <c>signers</c> have the users' key, and not only that of somebody who signs nothing.</summary>
+    public bool ListsSigner { get; set; } = true;
+
     /// <inheritdoc cref="Limits.UsedSignatureCountMax"/>
     public int SignatureCountMax { get; set; } = Limits.UsedSignatureCountMax;
 

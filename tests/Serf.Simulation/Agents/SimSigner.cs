@@ -18,8 +18,9 @@ internal static class SimSigner
     public static Signers SignersOf(Machine machine)
     {
         List<string> entries = ["anna:" + Convert.ToBase64String(Key)];
-        List<string> ofCommands = machine.ListsRunSigner ? entries : ["bert:" + Convert.ToBase64String(new byte[32])];
-        return new(machine.SignedNames.Select(name => KeyValuePair.Create(name, entries)))
+        List<string> others = ["bert:" + Convert.ToBase64String(new byte[32])];
+        List<string> ofCommands = machine.ListsRunSigner ? entries : others;
+        return new(machine.SignedNames.Select(name => KeyValuePair.Create(name, machine.ListsSigner ? entries : others)))
         {
             OfCommands = machine is { AllowsCommands: true, Store: not null } ? ofCommands.ConvertAll(Signer.Of) : [],
         };

@@ -65,7 +65,7 @@ internal sealed class SignedJobWorld
         _cluster.Run(90);
         Disturb();
 
-        _replays.ForEach(replay => Require(_jobs.Retry(sender, replay) is null ? $"the replay {replay.Id} is retried" : null));
+        _replays.ForEach(replay => RetryReplay(sender, replay));
         for (int index = 0; index < _sent.Count; index++)
         {
             Finish(_sent[index], wasBroken: index < _limits.Length);
@@ -73,6 +73,18 @@ internal sealed class SignedJobWorld
 
         ReplayAfterPowerFailure(sender);
         Forge();
+    }
+
+    // An agent that has forgotten a valid signature cannot tell a replay, and leaves it to the workers, as released.
+    private void RetryReplay(Machine sender, UserEvent replay)
+    {
+        SimAgent agent = sender.Agent!;
+        bool mustRefuse = agent.Gate.Used.Find(replay.Signature!) is not null || replay.Signature!.ExpiresAt < agent.WallTime;
+        if (_jobs.Retry(sender, replay) is null)
+        {
+            Require(mustRefuse ? $"the replay {replay.Id} is retried" : null);
+            _cluster.RunUntil(() => HasFailed(replay) ? null : $"no worker refuses the retried replay {replay.Id}");
+        }
     }
 
     // Only one worker runs the job. The sender has no handler yet, and may crash before it has saved the signature.

@@ -99,7 +99,7 @@ internal sealed class SignedJobs(SimCluster cluster) : AgentObserver
 
     private static UserEvent ForgeryOf(UserEvent job) => new(0, job.WireName, [.. job.Payload!, 0], coalesce: false);
 
-    private UserEvent Sign(Machine sender, ByteString name, TimeSpan limit)
+    public UserEvent Sign(Machine sender, ByteString name, TimeSpan limit)
     {
         SignedContent content = new(SignedKind.Event, name, Payload: BitConverter.GetBytes(++_count));
         Signature signature = SimSigner.Sign(content, sender.Agent!.WallTime, limit, SimSigner.Key);

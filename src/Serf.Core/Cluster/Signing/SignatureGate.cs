@@ -98,11 +98,14 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         }
     }
 
-    /// <summary>Records the signature of a stored event, in case the previous agent has crashed before that.</summary>
+    /// <summary>The event needs a signature, and has one that this node has not recorded.</summary>
+    public bool LacksRecordOf(UserEvent stored) => stored is { Signature: { } signature, Role: EventRole.Plain }
+        && used.Find(signature) is null && _signers.Of(stored.Name) is not null;
+
+    /// <summary>Records the signature of a stored job, in case the previous agent has crashed before that.</summary>
     public void Recover(UserEvent stored, long wallTime)
     {
-        if (stored is { Signature: { } signature, Role: EventRole.Plain } && used.Find(signature) is null
-            && _signers.Of(stored.Name) is { } signers)
+        if (LacksRecordOf(stored) && _signers.Of(stored.Name) is { } signers)
         {
             _ = Admit(signers, stored, MayBeJob(stored) ? JobPlaceOf(stored) : stored.Position, wallTime);
         }

@@ -68,9 +68,11 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
             return CannotRun(job, own);
         }
 
-        // This node may have forgotten the first use, so it neither renews the job nor overrules a worker.
+        // This node may have forgotten the first use, so it neither renews the job nor overrules a worker that
+        // remembers it. Otherwise the workers decide.
         bool mayHaveForgotten = own == SignatureGate.BelowFloor && table.Journal is not null;
-        if (mayHaveForgotten && (HasExpiredSignature(job) || MayHaveFailedAsReplay(job)))
+        bool hasFailedAsReplay = job.State.Reason.ToString() == FailureText.Refusal(SignatureGate.Replayed);
+        if (mayHaveForgotten && (HasExpiredSignature(job) || hasFailedAsReplay))
         {
             return CannotRun(job, SignatureGate.BelowFloor);
         }
@@ -87,14 +89,6 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
 
     private static string CannotRun(Job job, string reason) =>
         FailureText.Refusal($"job {job.Id} cannot run, because {reason}: {SendAgain}");
-
-    // A failure that has reached this node before its job has no reason yet.
-    private static bool MayHaveFailedAsReplay(Job job)
-    {
-        string reason = job.State.Reason.ToString();
-        return reason.Length == 0 || reason == FailureText.Refusal(SignatureGate.Replayed)
-            || reason == FailureText.Refusal(SignatureGate.BelowFloor);
-    }
 
     private static Validity ValidityOf(Job job) => Validity.OfJob(job.Event, job.State.Retry.Signature);
 

@@ -1,0 +1,39 @@
+using System.Collections.Generic;
+using Serf.Cluster.History;
+using Serf.Cluster.Signing;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// Records at a start the signatures that a crash may have lost after their jobs were stored
+/// (<c>docs/protocol/signatures.md#guarantees</c>).
+/// </summary>
+internal static class SignatureRecovery
+{
+    /// <param name="unrecorded">Is emptied.</param>
+    public static void Run(NodeContext node, JobTable table, Queue<UserEvent> unrecorded)
+    {
+        while (unrecorded.TryDequeue(out UserEvent? stored))
+        {
+            if (MayRunElsewhere(table, stored))
+            {
+                node.Effects.Gate?.Recover(stored, node.WallTime);
+            }
+        }
+
+        unrecorded.TrimExcess();
+    }
+
+    // Any other signature is still unused, so its sender may send it again once the key is listed.
+    private static bool MayRunElsewhere(JobTable table, UserEvent stored)
+    {
+        if (table.Find(stored.Id) is { State: { Phase: JobPhase.Failed } state })
+        {
+            return state.Reason.ToString() != FailureText.Refusal(Signers.NotListed);
+        }
+
+        // An event that is no job runs once on each node, and has not run here without a record.
+        return stored.Origin.Class is EventClass.Job or EventClass.Waiting
+            || table.Find(stored.Name) is { IsDeclared: true };
+    }
+}
