@@ -29,16 +29,22 @@ public sealed class AlarmLifeTests : DeployCluster
     {
         ["a deploy fails, and is rolled back"] = new(t => t.FailDeploy(), "app v2 failed on web2", Failed, "serf rollback app"),
         ["a deploy fails, and is repeated"] = new(t => t.FailDeploy(), "app v2 failed on web2", Failed, Repeat),
-        ["a sick server gets another role"] = new(t => t.FailAndUnselect(), "app v2 failed", Aborted, Repeat),
+        ["a sick server gets another role"] = new(t => t.FailAndUnselect(), "app v1 is missing on web1", Missing, Repeat),
         ["a first deploy fails"] = new(t => t.FailFirstDeploy(), "app v1 failed on web2", Failed, "serf kept -delete app"),
         ["a migration fails"] = new(t => t.FailMigration(), "app v2 failed", Aborted, "serf rollback app v1"),
         ["a rollback fails"] = new(t => t.FailRollback(), "app v1 is missing on web2", Missing, "serf rollback app v1"),
         ["a rollback leaves a server out"] = new(t => t.Strand(), "app v1 is missing on web2", Missing, "serf deploy app v1"),
-        ["a catch-up fails"] = new(t => t.CatchUp("fail"), "app v2 is missing on web2", Missing, "serf deploy app v2"),
+        ["a catch-up fails"] = new(t => t.CatchUp("fail"), "app v2 is missing on web2", Missing, "serf deploy app v2", "exit status 1"),
         ["a catch-up hangs"] = new(t => t.CatchUp("hang"), "app v2 is missing on web2", Missing, "serf run -stop=.*"),
+        ["a kept event fails, and is rolled back"] = new(t => t.FailEvent(), "app v2 failed on web2", Failed, "serf rollback app", "no room"),
+        ["a kept event fails, and is repeated"] = new(t => t.FailEvent(), "app v2 failed on web2", Failed, Repeat),
+        ["a kept event's catch-up fails"] = new(t => t.MissEvent(), "v2 is missing on web2", Missing, "serf rollback app v2", "exit status 1"),
+        ["a server lacks the handler"] = new(t => t.LackHandler(), "v1 is missing on web2", Missing, "Add the handler on web2", "no handler"),
+        ["a server lacks the signer"] = new(t => t.LackSigner(), "v1 is missing on web2", Missing, "Add the signer on web2", "does not list"),
+        ["a server lacks the files"] = new(t => t.LackFiles(), "v1 is missing on web2", Missing, Repeat, "no live node has the files"),
         ["a command fails, and is dismissed"] = new(t => t.FailCommand(), "failed on web1, web2", Failed, "serf run .* true"),
         ["a command fails, and is repeated"] = new(t => t.FailCommand(), "failed on web1, web2", Failed, Repeat),
-        ["a command is refused"] = new(t => t.RefuseCommand(), "has reached only 2 of 3 nodes", Aborted, Repeat),
+        ["a command is refused"] = new(t => t.RefuseCommand(), "has reached only 2 of 3 nodes", Aborted, Repeat, "db: "),
         ["a job fails, and is run by hand"] = new(t => t.FailJob(), "Job backup failed", JobFailed, "serf once .* COMMAND"),
         ["a job without a period fails"] = new(t => t.FailPlainJob(), "Job plain failed", JobFailed, "serf once .* COMMAND"),
         ["a job fails, and is removed"] = new(t => t.FailJob(), "Job backup failed", JobFailed, "serf once -forget backup"),
@@ -63,9 +69,14 @@ public sealed class AlarmLifeTests : DeployCluster
 
         string advice = AwaitAlarm(row);
         _mend?.Invoke();
-        foreach (string command in advice.Replace("COMMAND", "true", StringComparison.Ordinal).Split(" && "))
+        if (row.Advice == Repeat)
         {
-            Machine.Succeed(Anna(_web1, row.Advice == Repeat ? _command : command.Split(' ')[1..]));
+            Machine.Succeed(Anna(_web1, _command));
+        }
+
+        foreach (Match command in Regex.Matches(advice.Replace("COMMAND", "true", StringComparison.Ordinal), "serf ([^&]*)"))
+        {
+            Machine.Succeed(Anna(_web1, command.Groups[1].Value.TrimEnd().Split(' ')));
         }
 
         AwaitCalm();
@@ -103,6 +114,30 @@ public sealed class AlarmLifeTests : DeployCluster
         AwaitCalm();
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_failure_that_has_changed_only_one_server_counts_while_its_rollout_selects_that(bool isDeploy)
+    {
+        // By its name, web2 has the first batch.
+        (_web1, _web2) = (Scraped("web3"), Scraped("web2"));
+        string[] Rollout(string version, string filter) => isDeploy ? Words(version, [filter]) : EventWords(version, filter);
+        Array.ForEach<Machine>(isDeploy ? [] : [_web1, _web2], AddHandler);
+        SetRole("db");
+        Machine.Succeed(Anna(_web1, Rollout("v1", Web)));
+        Break("fail-web2-v2");
+        Fail(Rollout("v2", "-tag=role=web|db"));
+        AwaitMatch(_web1, 0, "app v2 failed on web2", "top");
+
+        SetRole("spare");
+
+        AwaitCalm(keptExitCode: 1);
+        Restart(_web2, _web1);
+        AwaitCalm(keptExitCode: 1);
+    }
+
+    private static string[] EventWords(string version, string filter = Web) => ["event", "-keep", "-batch=1", filter, "app", version];
+
     private static string Get(Machine server, string path)
     {
         using HttpPort port = new(server.Address);
@@ -123,7 +158,8 @@ public sealed class AlarmLifeTests : DeployCluster
     {
         JsonNode? alarm = null;
         bool Shows(Machine server) => (alarm = AlarmsOn(server).FirstOrDefault(
-            one => Regex.IsMatch($"{one!["text"]}", row.Text) && Regex.IsMatch($"{one["remedy"]}", row.Advice))) is not null;
+            one => Regex.IsMatch($"{one!["text"]}", row.Text) && Regex.IsMatch($"{one["remedy"]}", row.Advice)
+                && $"{one["reason"]} {one["remedy"]}".Contains(row.Reason, StringComparison.Ordinal))) is not null;
         Eventually.True(
             $"both servers show {row}", _delay + Patience,
             () => Shows(_web2) && Shows(_web1) && Alerts().Contains(row.Metric, StringComparison.Ordinal), Describe, _interval);
@@ -137,9 +173,9 @@ public sealed class AlarmLifeTests : DeployCluster
         return Regex.Match($"{alarm["remedy"]}", row.Advice).Value;
     }
 
-    private void AwaitCalm()
+    private void AwaitCalm(int keptExitCode = 0)
     {
-        AwaitMatch(_web1, 0, @"(?s)\A(?!.*(failed|missing))", "kept");
+        AwaitMatch(_web1, keptExitCode, @"(?s)\A(?!.*(failed|missing))", "kept");
         Eventually.True(
             "no alarm and no alert is left", Patience,
             () => AlarmsOn(_web1).Count + AlarmsOn(_web2).Count + Alerts().Length == 0, Describe, _interval);
@@ -204,8 +240,7 @@ public sealed class AlarmLifeTests : DeployCluster
 
     private void Strand()
     {
-        _web2.Run("tags", "-set=role=db");
-        _web1.Run("wait", "-tag=role=db");
+        SetRole("db");
         Ship(_web1, "v1");
         Machine.Succeed(Anna(_web1, Words("v2", ["-tag=role=web|db"])));
         Fail("rollback", "app");
@@ -220,6 +255,74 @@ public sealed class AlarmLifeTests : DeployCluster
         Machine.Succeed(Anna(_web1, "deploy", "app", "v2", "--", script));
         Break(fault);
         Boot(_web2);
+    }
+
+    private void SetRole(string role)
+    {
+        _web2.Run("tags", $"-set=role={role}");
+        _web1.Run("wait", "-name=web2", $"-tag=role={role}");
+    }
+
+    private void Configure(Machine server, string flag)
+    {
+        Machine.Succeed(server.Init(flag));
+        Restart(server, server == _web1 ? _web2 : _web1);
+    }
+
+    private void AddHandler(Machine server)
+    {
+        string script = Write("handler.sh", $"[ ! -e {Folder}/fail-$SERF_SELF_NAME-$(cat) ] || ! echo no room");
+        Configure(server, $"-add-handler=user:app=sh {script}");
+    }
+
+    private void KeepEvent()
+    {
+        AddHandler(_web1);
+        AddHandler(_web2);
+        Machine.Succeed(Anna(_web1, EventWords("v1")));
+        Break("fail-web2-v2");
+    }
+
+    private void FailEvent()
+    {
+        KeepEvent();
+        Fail(EventWords("v2"));
+    }
+
+    private void MissEvent()
+    {
+        KeepEvent();
+        ShutDown(_web2, _web1);
+        Machine.Succeed(Anna(_web1, EventWords("v2")));
+        Boot(_web2);
+    }
+
+    private void LackHandler()
+    {
+        AddHandler(_web1);
+        SetRole("spare");
+        Machine.Succeed(Anna(_web1, EventWords("v1")));
+        SetRole("web");
+        _mend = () => AddHandler(_web2);
+    }
+
+    private void LackSigner()
+    {
+        Configure(_web2, "-remove-signer=anna");
+        SetRole("spare");
+        Ship(_web1, "v1");
+        SetRole("web");
+        _mend = () => Configure(_web2, $"-signer=anna:{AnnasKey}");
+    }
+
+    private void LackFiles()
+    {
+        Machine db = Server("db", "-tag=role=db");
+        _command = Words("v1", ["-tag=role=db", "-spare-copies=false"]);
+        Machine.Succeed(Anna(db, _command));
+        db.Run("leave");
+        db.Process.WaitForExit(Patience);
+        SetRole("db");
     }
 
     private void FailCommand()
@@ -256,5 +359,6 @@ public sealed class AlarmLifeTests : DeployCluster
 
     /// <param name="Text">A pattern for the alarm's text.</param>
     /// <param name="Advice">A pattern for the part of its remedy that the test follows.</param>
-    private sealed record Row(Action<AlarmLifeTests> Cause, string Text, string Metric, string Advice);
+    /// <param name="Reason">The alarm must name it.</param>
+    private sealed record Row(Action<AlarmLifeTests> Cause, string Text, string Metric, string Advice, string Reason = "");
 }

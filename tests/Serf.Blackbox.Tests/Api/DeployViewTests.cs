@@ -21,12 +21,13 @@ public sealed class DeployViewTests : CommandCluster
 
         Assert.Equal(1, Deploy("-auto-rollback", "shop", "v2", "--", "false"));
         browser.AwaitText("#timeline button:not(:has(.progress))", "Rollback to shop v1 by anna\n✓ 1 ok, finished on 2 of 2 nodes");
-        AwaitOutput(web, "1 ok, finished on 2 of 2 nodes", "top");
+        AwaitOutput(web, "1 ok (1 of 2 nodes)", "top");
+        AwaitOutput(web, "1 ok (1 of 2 nodes)", "top", "-format=json");
         browser.AwaitText("#kept-list > li", "app v1");
 
         Assert.Equal(1, Deploy("-before=exit 3", $"-file={Write("code", "v3")}", "shop", "v3", "--", "true"));
         browser.AwaitText("#timeline .alarm", "Migration for shop v3 by anna\n✕ 1 failed");
-        AwaitOutput(web, "migration for shop v3 by anna: exit 3", "top");
+        AwaitOutput(web, "command by anna: migration for shop v3: exit 3", "top");
         browser.AwaitText("#kept-list > li", "✕ shop v1");
         browser.AwaitText("#alarms .remedy", "serf rollback shop");
         browser.Click("#alarms button");

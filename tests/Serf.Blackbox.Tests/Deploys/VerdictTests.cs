@@ -95,9 +95,10 @@ public sealed class VerdictTests : DeployCluster
     {
         Machine web1 = TwoServers();
 
-        CliResult failed = Try(web1, "v2", "-before=echo no such column; false");
+        CliResult failed = Try(web1, "v2", @"-before=printf 'no such column\nLINE 1: SELECT x\n  ^\n'; false");
         AssertEnds(1, "so nothing was deployed: no such column\n", failed);
         AssertEnds(1, "v2 has failed in its -before on web1. All 2 servers run v1.\nMend the cause.*\n$", failed);
+        AwaitMatch(web1, 0, "Rollout of app v2 failed\n- .*: no such column\n", "top");
         Assert.DoesNotContain("0 of 0", failed.Error, StringComparison.Ordinal);
 
         SerfProcess deploy = BeginAs("anna", web1, Words("v2", [Web, "-before=echo begun; sleep 600"]));
@@ -132,10 +133,8 @@ public sealed class VerdictTests : DeployCluster
         Require.Tool("script");
         Machine web1 = TwoServers();
         Write("fail-web2-v2", "");
-        string command = $"stty cols 100 rows 24; TERM=xterm NO_COLOR=1 SERF_RPC_ADDR=unix://{web1.Socket} "
-            + $"SERF_SIGN={PathOf("anna")} {Binaries.Ours} {string.Join(' ', Words("v2", [Web, "-auto-rollback"]))}";
 
-        string sent = CliResult.Of("script", "-qec", command, "/dev/null").Output;
+        string sent = InTerminal(web1, Words("v2", [Web, "-auto-rollback"]));
 
         Assert.Contains("Waiting for web2 to install v2 (batch 2 of 2)\r\x1b[K", sent, StringComparison.Ordinal);
         Assert.Matches(
@@ -152,6 +151,48 @@ public sealed class VerdictTests : DeployCluster
             Details: serf history -id=\S+$
             """,
             Regex.Replace(Regex.Replace(sent, ".*\r\x1b\\[K|\r", ""), "Hint: .*\n", ""));
+    }
+
+    [Fact]
+    [Trait("Client", "Native")]
+    public void A_terminal_calls_a_trial_so_and_names_one_command_while_a_pipe_keeps_its_words()
+    {
+        Require.Tool("script");
+        Machine web1 = TwoServers();
+
+        Assert.EndsWith("\nFinish: serf deploy app v2\r\n", InTerminal(web1, Words("v2", ["-node=web2"])), StringComparison.Ordinal);
+
+        AwaitMatch(web1, 0, "deploy app v2, ok", "history");
+        AwaitMatch(web1, 0, "(?s)\ndeploy app v2 by .*\na rollout of app has not finished, and has stopped or is a trial. Finish", "top");
+        Assert.Matches("(?s)ok: deploy app v1.*ok: trial of app v2", InTerminal(web1, "history"));
+        Machine.Succeed(Anna(web1, "rollback", "app"));
+        SerfProcess top = Keep(new SerfProcess("script", ScriptArguments(web1, ["top"])));
+        top.WaitForOutput("trial of app v2 by anna");
+        top.WaitForOutput("1 ok, finished on 2 of 2 nodes");
+    }
+
+    [Fact]
+    [Trait("Client", "Native")]
+    public void In_a_terminal_a_rollback_that_leaves_a_server_out_names_one_command()
+    {
+        Require.Tool("script");
+        Machine web1 = Server("web1", Web);
+        Server("db", "-tag=role=db");
+        Ship(web1, "v1");
+        Machine.Succeed(Anna(web1, Words("v2", ["-tag=role=web|db"])));
+
+        Assert.Matches("has left out db.*\nTo see how .*: serf kept app\r\n$", InTerminal(web1, "rollback", "app"));
+
+        AwaitMatch(web1, 1, "To install v1 there too: .*\nTo leave what is installed there: ", "kept", "app");
+    }
+
+    private string InTerminal(Machine server, params string[] words) => CliResult.Of("script", ScriptArguments(server, words)).Output;
+
+    private string[] ScriptArguments(Machine server, string[] words)
+    {
+        string command = $"stty cols 100 rows 24; TERM=xterm NO_COLOR=1 SERF_RPC_ADDR=unix://{server.Socket} "
+            + $"SERF_SIGN={PathOf("anna")} {Binaries.Ours} {string.Join(' ', words)}";
+        return ["-qefc", command, "/dev/null"];
     }
 
     private Machine TwoServers()

@@ -89,17 +89,16 @@ internal sealed class AlarmRules(
 
     private static bool IsStopped(RecordSummary record) => FailureText.KindOf(record.Failure).IsStop;
 
-    private bool IsTooEarly(List<Run> reached)
-    {
-        // A node that refuses its batch has no record of it, so no other alarm shows that failure.
-        RecordSummary first = reached[0].Record;
-        if (_closed[first.Key].Any(closed => closed.Rollout == first.Mark.Rollout)
-            && reached.TrueForAll(static run => run.Record.State != RecordState.Failed))
-        {
-            return false;
-        }
+    private bool IsTooEarly(List<Run> reached) =>
+        UnshownFailure(reached) is null && reached.Exists(static run => run.Record.IsRecent);
 
-        return reached.Exists(static run => run.Record.IsRecent);
+    // A node that refuses its batch has no record of it, so no other alarm shows that failure.
+    private FailedRollout? UnshownFailure(List<Run> reached)
+    {
+        RecordSummary first = reached[0].Record;
+        return reached.TrueForAll(static run => run.Record.State != RecordState.Failed)
+            ? _closed[first.Key].FirstOrDefault(closed => closed.Rollout == first.Mark.Rollout)
+            : null;
     }
 
     private IEnumerable<Alarm> FailedRollouts(List<Run> runs)
@@ -193,7 +192,7 @@ internal sealed class AlarmRules(
             Alarm.Rollout, $"{RecordProbe.NameOf(last.Key)}", $"{TitleOf(last.Key, last.Label)} failed{place}",
             last.Reason, nodes, last.Event.ToString())
         {
-            Remedy = versions?.RemedyFor(last) ?? Remedies.Resume,
+            Remedy = versions?.RemedyFor(last) ?? Remedies.Resume(),
         };
     }
 
@@ -241,7 +240,7 @@ internal sealed class AlarmRules(
             $"{TitleOf(newest)} has reached only {reached.Count} of {newest.NodeCount} nodes",
             areKnown ? "left behind: " + NamesOf(behind) : "", areKnown ? behind : [], newest.Mark.Event.ToString())
         {
-            Remedy = Remedies.Resume,
+            Remedy = Remedies.Resume(UnshownFailure(reached)?.Reason),
         };
     }
 

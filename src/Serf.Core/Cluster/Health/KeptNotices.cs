@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Cluster.History;
 using Serf.Cluster.Kept;
@@ -64,6 +65,12 @@ internal static class KeptNotices
         string text = $"{status.Name} {status.Versions[0].Label} has not passed its last check on {NameList.Of(nodes)}";
         return Notice(Alarm.Check, status, text, Remedies.OfFailedCheck(status)) with { Nodes = nodes };
     }
+
+    /// <summary>Scripts know one text for a trial, and for a stopped deploy that can be finished like one.</summary>
+    public static string LineForScripts(Alarm notice) =>
+        notice.Remedy.StartsWith(Remedies.Finish, StringComparison.Ordinal)
+            ? $"a rollout of {notice.Name} has not finished, and has stopped or is a trial. {notice.Remedy}"
+            : notice.Line;
 
     private static Alarm OfUnfinished(KeptStatus status, TurnReport turns)
     {

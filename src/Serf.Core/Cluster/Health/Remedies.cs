@@ -13,11 +13,16 @@ namespace Serf.Cluster.Health;
 internal static class Remedies
 {
     public const string Repeat = "Mend the cause, and repeat its command";
-    public const string Resume = Repeat + ". A newer rollout also ends this alarm";
+    public const string Finish = "Finish: ";
     public const string Wait = "It ends when the catch-up has finished. To see what runs and who waits: serf kept";
 
     // More would not fit on a line.
     private const int NodeFlagCountMax = 5;
+
+    /// <param name="cause">For an alarm whose reason does not name it.</param>
+    public static string Resume(string? cause = null) =>
+        (string.IsNullOrEmpty(cause) ? Repeat : $"Mend the cause ({cause}), and repeat its command")
+        + ". A newer rollout also ends this alarm";
 
     // The key follows from the failure, so it stays while somebody copies it, and changes if that try fails too.
     public static string OfJob(OnceEnd failure)
@@ -43,7 +48,7 @@ internal static class Remedies
     }
 
     public static string OfTrial(KeptStatus status, string version) =>
-        $"Finish: serf deploy {NameOf(status)} {Word(version, "VERSION")}    Undo: {Undo(status)}";
+        $"{Finish}serf deploy {NameOf(status)} {Word(version, "VERSION")}    Undo: {Undo(status)}";
 
     public static string OfUnfinished(KeptStatus status) => $"Repeat its command, or run: {Undo(status)}";
 
@@ -72,6 +77,11 @@ internal static class Remedies
     // The node refuses the retries of a catch-up that a signer has stopped.
     public static string OfInstallation(KeptStatus status, EventId run) =>
         $"Wait for it. If it hangs: serf run -stop={run} && serf deploy {KeptVersionOf(status)}";
+
+    // An agent that must not hold the files cannot search for them.
+    public static string OfFailedStart(KeptStatus status, KeptNode node) =>
+        $"See the log of {node.Name}. If no live node has the files, repeat its command with them. "
+        + $"Otherwise: {OfNode(status, node)}";
 
     /// <summary>For a node that lacks the kept version, and is not catching up.</summary>
     public static string OfNode(KeptStatus status, KeptNode node)

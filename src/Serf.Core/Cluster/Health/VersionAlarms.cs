@@ -54,6 +54,12 @@ internal sealed class VersionAlarms(
             return status.IsUnfinished || status.Attempt is not null;
         }
 
+        // The selected nodes that it has changed lack the kept version, which has an alarm of its own.
+        if (rollout.Nodes.Count > 0 && rollout.Nodes.TrueForAll(IsUnselected))
+        {
+            return false;
+        }
+
         return IsOfKeptVersion(rollout) ? rollout.Nodes.Exists(Differs) : status.Serial > kept.Serial;
     }
 
@@ -128,10 +134,27 @@ internal sealed class VersionAlarms(
         }
 
         KeptNode? idle = nodes.Find(node => node.State == KeptNode.Failed || ClaimOf(node) is null);
+        if (idle is not null && MayLackFiles(idle) && status is { IsUnfinished: false, LacksFiles: false })
+        {
+            return Remedies.OfFailedStart(status, idle);
+        }
+
         return idle is null ? Remedies.Wait : Remedies.OfNode(status, idle);
     }
 
     private static bool Differs(KeptNode node) => node.State is not (KeptNode.Current or KeptNode.Down);
+
+    // Neither the kept version nor the last rollout, whose filter may be wider, is for this member.
+    private bool IsUnselected(string node)
+    {
+        if (status.Attempt is not { Record.Target: { } target } attempt || attempt.Serial != status.Serial)
+        {
+            return false;
+        }
+
+        return !status.Nodes.Exists(one => one.Name == node)
+            && members.Exists(member => $"{member.Name}" == node && !target.Selects(member.Name, member.Tags));
+    }
 
     // A rollback keeps its version even if it fails on some nodes, and a deploy may repeat the kept version.
     private bool IsOfKeptVersion(FailedRollout rollout)
@@ -176,16 +199,24 @@ internal sealed class VersionAlarms(
     private bool IsInstalling(KeptNode node) =>
         RecordOf(node.Name) is { State: RecordState.Running, Mark.Origin: RunOrigin.CatchUp };
 
+    // A catch-up that cannot fetch its files counts as failed, but leaves no record.
+    private bool MayLackFiles(KeptNode node) => node.State == KeptNode.Failed && status.Record?.Files is not null
+        && summaries.ContainsKey(node.Name) && RecordOf(node.Name) is null or { State: RecordState.Ok }
+        && !status.Nodes.Exists(static one => one.State == KeptNode.Current);
+
     // A server claims one name at a time, so that may be another.
     private TurnClaim? ClaimOf(KeptNode node) =>
         turns.Claims.Find(claim => claim.IsOfServer && claim.Node == node.Name);
 
     private string Describe(KeptNode node)
     {
-        string wait = ClaimOf(node) is { WaitsFor: not "" } claim ? ", waiting for " + claim.WaitsFor : "";
+        string files = status.LacksFiles ? ", and no live node has the files" : "";
+        string wait = ClaimOf(node) is { WaitsFor: not "" } claim ? ", waiting for " + claim.WaitsFor : files;
         return node.State switch
         {
-            KeptNode.Failed => "the last run has failed",
+            KeptNode.Failed when RecordOf(node.Name) is { Failure: not "" } record =>
+                "the last run has failed: " + record.Failure,
+            KeptNode.Failed => "the last run has failed" + files,
             KeptNode.Unsupported or KeptNode.NoHandler or KeptNode.Refused or KeptNode.Stranded => node.Reason,
             _ when IsInstalling(node) => "still installing",
             KeptNode.Pending => "no version" + wait,

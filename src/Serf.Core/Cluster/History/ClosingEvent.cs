@@ -16,6 +16,9 @@ namespace Serf.Cluster.History;
 internal sealed record ClosingEvent(
     EventId Rollout, ByteString Name, bool IsCommand, byte[] Payload, string Reason, RolloutVerdict Verdict)
 {
+    /// <summary>The reason of a trial that has passed. Stored histories have no other mark of a trial.</summary>
+    public const string TrialNote = "a trial, so the version is not kept";
+
     private const byte Version = 1;
 
     // Together with a signature, these fit into one packet.

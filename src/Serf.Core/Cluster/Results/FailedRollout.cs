@@ -51,7 +51,7 @@ internal sealed record FailedRollout(
     // In the words of the node's record, so that the alarm does not change when the node dies.
     private static string ReasonOf(ClosingEvent end)
     {
-        string line = RecordSummary.LastLineOf(end.Verdict.Output);
+        string line = RecordSummary.CauseIn(end.Verdict.Output);
         if (line.Length == 0)
         {
             return end.Reason;

@@ -31,16 +31,18 @@ internal static class HistoryText
         };
     }
 
+    /// <param name="closing">The end of its rollout, if people read the text. It tells a passed trial.</param>
     /// <returns><c>deploy app v4</c>; null unless the entry is of a deploy.</returns>
-    public static string? DeployOf(HistoryEntry entry) =>
-        VersionOf(entry) is { } version ? $"deploy {entry.Name} {version}" : null;
+    public static string? DeployOf(HistoryEntry entry, HistoryEntry? closing = null) =>
+        VersionOf(entry) is { } version ? $"{KindOfDeploy(closing)} {entry.Name} {version}" : null;
 
     /// <summary>The entry is of a node that installs a kept version by itself.</summary>
     public static bool IsCatchUp(HistoryEntry entry) =>
         entry.Kind == HistoryEntry.Kept && TargetOf(entry) is { Nodes.Count: > 0 };
 
     /// <summary>Name and payload, or the version of a deploy, as visible text.</summary>
-    public static string Brief(HistoryEntry entry)
+    /// <inheritdoc cref="DeployOf" path="/param"/>
+    public static string Brief(HistoryEntry entry, HistoryEntry? closing = null)
     {
         EventTarget? target = TargetOf(entry);
         string payload = ByteText.FromBytes(entry.Payload ?? []);
@@ -50,12 +52,15 @@ internal static class HistoryText
         {
             { Nodes: [{ } node] } when IsCatchUp(entry) => $"{node} catches up with {version}",
             { Details.IsRollback: true } => $"rollback to {version}{signer}",
-            { IsDeploy: true } => $"deploy {version}{signer}",
+            { IsDeploy: true } => $"{KindOfDeploy(closing)} {version}{signer}",
             _ when entry.IsCommand && Migration.In(payload) is { } step => $"{step.Title}{signer}: {step.Command}",
             _ when entry.IsCommand => $"command{signer}: {payload}".TrimEnd(),
             _ => version,
         });
     }
+
+    /// <summary>Scripts know every command by its first words, and so also a migration.</summary>
+    public static string BriefForScripts(HistoryEntry entry) => Brief(WithShownMigration(entry));
 
     /// <summary>Name and payload, for a line that shows the kind of the entry.</summary>
     public static string Subject(HistoryEntry entry)
@@ -102,6 +107,9 @@ internal static class HistoryText
     /// <returns>Null unless the target has options.</returns>
     public static EventTarget? TargetOf(HistoryEntry entry) =>
         entry.WholeTarget.IsEmpty ? null : EventTarget.In(entry.WholeTarget);
+
+    private static string KindOfDeploy(HistoryEntry? closing) =>
+        closing is { Detail: ClosingEvent.TrialNote } ? "trial of" : "deploy";
 
     private static string? VersionOf(HistoryEntry entry)
     {

@@ -30,6 +30,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
     private bool _hasHandlers;
     private bool _hasQueues;
     private bool _hasAlarms;
+    private bool _isForScript;
 
     public override string Help => $$"""
         Usage: serf top [options]
@@ -66,7 +67,8 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
         bool isJson = IsJson(_format);
         Hint.IgnoredArguments(context, Flags.Arguments);
         Func<RpcClient> connect = () => Connect(context);
-        if (context.IsTerminal && !isJson)
+        _isForScript = isJson || !context.IsTerminal;
+        if (!_isForScript)
         {
             new TopSession(context, connect, PollWithEvents).Run();
             return 0;
@@ -131,7 +133,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
             _client = client;
             _node = client.OwnName() ?? "";
             _events = null;
-            _last = new TopEvents(client);
+            _last = new TopEvents(client, _isForScript);
         }
 
         List<RpcMember> members = client.FilterMembers(new() { Release = true }, out string? notReadyReason);

@@ -114,7 +114,7 @@ internal sealed class FoldedRollout(HistoryEntry first)
     /// <inheritdoc cref="Describe" path="/param"/>
     public List<string> Summarize(string sender, bool isNew)
     {
-        string subject = HistoryText.DeployOf(first) ?? PlainSubject;
+        string subject = HistoryText.DeployOf(first, Closing) ?? PlainSubject;
         string command = HistoryText.DeployOf(first) is null ? "" : $", with the command {Payload}";
         string rollback = _target?.Details is { IsRollback: true } ? ", as a rollback" : "";
         string progress = isNew ? "" : Progress;

@@ -10,6 +10,7 @@ using Serf.Cli.Rollouts;
 using Serf.Cli.Run;
 using Serf.Cli.Signing;
 using Serf.Cluster;
+using Serf.Cluster.History;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
 using Serf.Linux.Interop;
@@ -104,7 +105,7 @@ internal sealed class KeptRollout : IProgressReporter
         _context.Screen?.Begin(Planner.Version, Heading(), isFirst: Status is null);
         try
         {
-            string note = Planner.IsTrial ? "a trial, so the version is not kept" : "";
+            string note = Planner.IsTrial ? ClosingEvent.TrialNote : "";
             int status = rollout.Run(() => Keep(rollout, follow), note);
             if (Planner.HasKept)
             {

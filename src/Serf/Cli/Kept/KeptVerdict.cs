@@ -94,7 +94,7 @@ internal sealed class KeptVerdict(RolloutFacts facts, NextCommands next, int? wi
             ? $"its rollback to {back.Facts.Label} {back.Outcome()}"
             : $"is rolled back{back.Exceptions()}";
         lines.AddRange(back.Summary($"{failure}, and {end}."));
-        List<string> remains = [.. back.SickAdvice(), .. back.Stranded()];
+        List<string> remains = back.Remains();
         return [.. lines, .. remains.Count > 0 ? remains : Details()];
     }
 
@@ -117,13 +117,13 @@ internal sealed class KeptVerdict(RolloutFacts facts, NextCommands next, int? wi
         {
             string error = $"Error: {Name} is rolled back{Exceptions()}";
             return IsLog
-                ? [KeptLine(), error, .. Causes(), Fleet, .. SickAdvice(), .. Stranded()]
-                : [.. Causes(), .. Summary(error + "."), .. SickAdvice(), .. Stranded()];
+                ? [KeptLine(), error, .. Causes(), Fleet, .. Remains()]
+                : [.. Causes(), .. Summary(error + "."), .. Remains()];
         }
 
         if (Stranded() is [_, ..] stranded)
         {
-            return [$"{KeptLine()} {Fleet}", .. stranded];
+            return [$"{KeptLine()} {Fleet}", .. IsLog ? stranded : Remains()];
         }
 
         string outcome = facts.IsRollback ? $"{Name} is rolled back" : $"{Title} has succeeded";
@@ -176,6 +176,19 @@ internal sealed class KeptVerdict(RolloutFacts facts, NextCommands next, int? wi
     private List<string> Stranded() =>
         new KeptAftermath(facts.After, next).Stranded() is { } text ? [.. $"Error: {text}".Split('\n')] : [];
 
+    // What a rollback has left to do. Scripts read each of the commands from a log.
+    private List<string> Remains()
+    {
+        if (IsLog || Stranded() is not [{ } error, ..])
+        {
+            return [.. SickAdvice(), .. Stranded()];
+        }
+
+        // Only the user knows whether the version suits the servers that are left out.
+        string choice = $"To see how to install {facts.Label} there, or to leave it: {next.Kept(ShellWord.Of(Name))}";
+        return [error, SickAdvice().FirstOrDefault(choice)];
+    }
+
     private List<string> OfTrial()
     {
         KeptStatus status = facts.Status!;
@@ -183,11 +196,11 @@ internal sealed class KeptVerdict(RolloutFacts facts, NextCommands next, int? wi
         List<string> nodes = [.. facts.Succeeded.Union(status.NodesOf(tried).ConvertAll(static node => node.Name))];
         string kept = status.Versions is [{ } first, ..] ? $"; {first.Label} stays kept" : "";
         string outcome = $"{Title} is on trial on {NameList.Of(nodes)}{kept}.";
-        string ways = $"Finish: {next.Deploy(ArgumentsOf(status.NameOf(tried)))}    "
-            + $"Undo: {next.Rollback(ShellWord.Of(Name))}";
+        string finish = Remedies.Finish + next.Deploy(ArgumentsOf(status.NameOf(tried)));
+        string undo = $"Undo: {next.Rollback(ShellWord.Of(Name))}";
         return IsLog
-            ? [.. Causes(), $"{outcome} {ways}", $"Took {facts.Elapsed}. {Fleet}"]
-            : [.. Causes(), .. Summary(outcome), ways];
+            ? [.. Causes(), $"{outcome} {finish}    {undo}", $"Took {facts.Elapsed}. {Fleet}"]
+            : [.. Causes(), .. Summary(outcome), finish];
     }
 
     // Of a rollout that has not succeeded. It follows the title.
@@ -240,7 +253,7 @@ internal sealed class KeptVerdict(RolloutFacts facts, NextCommands next, int? wi
 
         if (facts is { Stop: StopReason.BeforeFailed, Migration.Report: { } report })
         {
-            text = ServerFailure.WithLastLine(text, [report]);
+            text = ServerFailure.WithOutput(text, [report]);
         }
 
         return [.. lines, (IsLog ? "Error: " : "Cause: ") + text];

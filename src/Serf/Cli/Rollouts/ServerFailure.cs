@@ -7,6 +7,7 @@ using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
+using Serf.Primitives.Text;
 using Serf.Rollouts;
 
 namespace Serf.Cli.Rollouts;
@@ -44,18 +45,18 @@ internal sealed record ServerFailure(string Node, EventReport Report, EventId? E
         report.LastResults is [_, ..] results && results.TrueForAll(static one => one.Kind.IsRefusal);
 
     /// <param name="reports">They have the same failure.</param>
-    /// <returns>That failure, with the last line of the output if they agree on it.</returns>
-    public static string CauseOf(List<EventReport> reports) => WithLastLine(HeldNode.FailureOf(reports[0]), reports);
+    /// <returns>That failure, with the <see cref="CauseLine"/> of the output if they agree on it.</returns>
+    public static string CauseOf(List<EventReport> reports) => WithOutput(HeldNode.FailureOf(reports[0]), reports);
 
     /// <inheritdoc cref="CauseOf"/>
-    public static string WithLastLine(string failure, List<EventReport> reports) =>
-        reports.Select(LastLineOf).Distinct().ToList() is [{ Length: > 0 } line]
+    public static string WithOutput(string failure, List<EventReport> reports) =>
+        reports.Select(CauseIn).Distinct().ToList() is [{ Length: > 0 } line]
             ? $"{failure}: {ScreenText.Cut(line, LineWidthMax)}"
             : failure;
 
-    private static string LastLineOf(EventReport report)
+    private static string CauseIn(EventReport report)
     {
-        string text = OutputText.Plain(report.LastResults.Find(static one => !one.IsSuccess)?.Output).TrimEnd();
-        return text[(text.LastIndexOf('\n') + 1)..].Replace('\t', ' ').TrimStart();
+        string text = OutputText.Plain(report.LastResults.Find(static one => !one.IsSuccess)?.Output);
+        return CauseLine.Of(text).Replace('\t', ' ');
     }
 }

@@ -12,6 +12,9 @@ internal sealed class NextCommands(FlagSet flags, string[] words)
 
     public string History(string id) => $"serf history -id={id}{Typed("rpc-addr", "rpc-auth-file")}";
 
+    /// <param name="name">Ready for a shell.</param>
+    public string Kept(string name) => $"serf kept{Typed("rpc-addr", "rpc-auth-file")} {name}";
+
     public string Stop(string id) => $"  serf run -stop={id}{Typed("rpc-addr", "rpc-auth-file", "sign")}\n";
 
     /// <param name="arguments">The name, and any version, ready for a shell.</param>

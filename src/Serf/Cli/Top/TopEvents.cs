@@ -33,10 +33,14 @@ internal sealed record TopEvent(HistoryEntry Entry, string Result = "-", Colour 
 
     /// <summary>The verdict of the rollout; null while it has none, or the reports tell all.</summary>
     public HistoryEntry? Closing { get; init; }
+
+    public string Title(bool isForScript) =>
+        isForScript ? HistoryText.BriefForScripts(Entry) : HistoryText.Brief(Entry, Closing);
 }
 
 /// <summary>Keeps the last user events and their results for <c>serf top</c>, over one connection.</summary>
-internal sealed class TopEvents(RpcClient client)
+/// <param name="isForScript">A result does not tell how its rollout has ended, as in earlier releases.</param>
+internal sealed class TopEvents(RpcClient client, bool isForScript = false)
 {
     private const int CountMax = 5;
 
@@ -240,9 +244,8 @@ internal sealed class TopEvents(RpcClient client)
             }
 
             HistoryEntry? closing = known.Closing;
-            bool lacksResults = known.Nodes.Count < PlannedCountOf(known.Entry)
-                || known.Nodes.Any(node => PastResults.IsLost(reports.GetValueOrDefault(node)));
-            if (closing is null && lacksResults)
+            bool lacksResults = known.Nodes.Any(node => PastResults.IsLost(reports.GetValueOrDefault(node)));
+            if (closing is null && (lacksResults || ShowsVerdict(known)))
             {
                 closing = ReadClosing(known.Entry);
             }
@@ -252,7 +255,7 @@ internal sealed class TopEvents(RpcClient client)
                 reports[node] = new EventReport(RunState.Ended, [result]);
             }
 
-            TopEvent judged = Judge(known.Entry, reports, closing?.Verdict);
+            TopEvent judged = Judge(known.Entry, reports, isForScript ? null : closing?.Verdict);
             next = known with { Result = judged.Result, Colour = judged.Colour, Closing = closing };
         }
         catch (RpcClientException exception) when (!exception.IsAway)
@@ -263,6 +266,10 @@ internal sealed class TopEvents(RpcClient client)
         long pause = Math.Clamp(known.Pause * 3 / 2, Second / 2, DelayMax);
         return next with { Pause = pause, DueAt = Environment.TickCount64 + pause };
     }
+
+    // Only the verdict counts the nodes that needed no batch, and tells a trial from a deploy.
+    private bool ShowsVerdict(TopEvent known) => !isForScript && known.Entry.Rollout != default
+        && (known.Nodes.Count < PlannedCountOf(known.Entry) || HistoryText.DeployOf(known.Entry) is not null);
 
     private HistoryEntry? ReadClosing(HistoryEntry batch)
     {

@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
 using System.Text;
-using Serf.Agent.Results;
 using Serf.Cli.Formatting;
 using Serf.Cli.Kept;
 using Serf.Cli.Queues;
@@ -146,7 +145,7 @@ internal static class TopLayout
         table.End("GONE", "STATUS", "SINCE", "ADDRESS", "REASON");
         foreach (TopEvent last in state.Events)
         {
-            table.Add(last.Colour, HistoryText.Brief(last.Entry), Age(last.Entry.At, now), last.Result);
+            table.Add(last.Colour, last.Title(isForScript), Age(last.Entry.At, now), last.Result);
         }
 
         table.End("EVENT", "AGE", "RESULT");
@@ -279,7 +278,7 @@ internal static class TopLayout
         table.End(["KEPT", .. KeptList.VersionHeading]);
         foreach (Alarm notice in statuses.SelectMany(status => KeptList.NoticesOf(status, report)))
         {
-            table.AddWrapped(Colour.Warning, notice.Line);
+            table.AddWrapped(Colour.Warning, isForScript ? KeptNotices.LineForScripts(notice) : notice.Line);
         }
 
         table.End(isForScript ? "WARNINGS" : "NOTICES");

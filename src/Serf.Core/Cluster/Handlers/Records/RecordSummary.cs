@@ -36,7 +36,7 @@ internal sealed record RecordSummary(ByteString Key, RunMark Mark, RecordState S
         if (run.State == RecordState.Failed)
         {
             string failure = Shorten(ByteText.ToBytes(run.Failure ?? ""));
-            string line = LastLineOf(run.Output);
+            string line = CauseIn(run.Output);
             summary = summary with { Failure = line.Length == 0 ? failure : $"{failure}: {line}" };
         }
 
@@ -63,6 +63,10 @@ internal sealed record RecordSummary(ByteString Key, RunMark Mark, RecordState S
         Filters = ByteString.Copy(fields.Text()),
         IsRecent = fields.Number() != 0,
     };
+
+    /// <summary>The start of its <see cref="CauseLine"/>.</summary>
+    public static string CauseIn(ReadOnlySpan<byte> output) =>
+        Shorten(ByteText.ToBytes(CauseLine.Of(ByteText.FromBytes(output))));
 
     public static string LastLineOf(ReadOnlySpan<byte> output)
     {
