@@ -182,6 +182,26 @@ public sealed class JobScriptTests
     }
 
     [Fact]
+    public void A_smaller_side_stays_paused_while_the_others_are_only_suspected()
+    {
+        // The worker is cut off before it has a lease, so only its unanswered requests tell it of the partition.
+        JobScript script = new JobScript([.. Enumerable.Repeat(JobRole.Worker, 5)]).Found(5);
+        List<SimJob> jobs = SendSlow(script, 0, count: 10, seconds: 1);
+        script.RunUntil(() => jobs.Exists(static job => job.Arrivals.Exists(static news => news.Agent.Slot == 1)));
+        script.Isolate(50, 1);
+        script.RunUntil(() => HasLogged("paused until most members answer"));
+        Instant pausedAt = script.World.Now;
+        script.RunUntil(() => HasLogged("most members are gone"));
+
+        // A paused node asks nobody, and after five seconds without a request, a member no longer counts as silent.
+        Assert.True(script.World.Now > pausedAt + TimeSpan.FromSeconds(5));
+        Assert.False(HasLogged("Work queue resumed"));
+        Assert.Null(script.Finish());
+
+        bool HasLogged(string text) => script.Log.Exists(line => line.Contains(text, StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void A_smaller_side_that_splits_again_waits_with_the_jobs_that_it_had_shared()
     {
         JobScript script = new JobScript([.. Enumerable.Repeat(JobRole.Worker, 5)]).Found(5);
