@@ -40,7 +40,12 @@ namespace Serf.Rollouts;
 /// </para>
 /// <para>
 /// <b>The last server.</b> A server that is at work may only be slow. So until its verdict or timeout, the rollout
-/// leaves one other serving. For the batch of another name, a rollback waits no longer than its patience.
+/// leaves one other serving. Otherwise each rollback on two servers whose install outlasts the patience would take the
+/// site down. For the batch of another name, a rollback waits no longer than its patience.
+/// </para>
+/// <para>
+/// <b>A pause that was cut short.</b> The check after a pause ends with its client. So a repeat, of a rollback too,
+/// begins with the servers of the last batch. They run only the check, the pause follows, and their failure counts.
 /// </para>
 /// <para>
 /// <b>An older command.</b> A server refuses its batch while one still runs there, and is then <i>blocked</i>. If

@@ -62,6 +62,9 @@ internal sealed record RolloutOptions(ByteString Name, EventTarget Target, byte[
 
     public bool IsRollback => Target.Details is { IsRollback: true };
 
+    /// <summary>A batch has passed only when its check succeeds once more after the pause.</summary>
+    public bool ChecksAfterPause => Target.IsDeploy && Health is { Check.Length: > 0 } && Pause > TimeSpan.Zero;
+
     /// <summary>What the batches send, whichever nodes they name.</summary>
     public UserEvent Version => new(0, Target.AddTo(Name), Payload, coalesce: false);
 

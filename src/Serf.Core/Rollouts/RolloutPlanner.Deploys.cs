@@ -69,7 +69,7 @@ internal sealed partial class RolloutPlanner
     // A release may crash soon after its first check. A node that has the version only runs the check for a batch.
     private IEnumerable<RolloutStep> CheckAgain()
     {
-        if (_options is not { Target.IsDeploy: true, Health.Check.Length: > 0 })
+        if (!_options.ChecksAfterPause)
         {
             yield break;
         }

@@ -14,7 +14,7 @@ namespace Serf.Rollouts;
 /// <summary>What a batch of a kept rollout would cost on a server.</summary>
 internal enum Service : byte
 {
-    /// <summary>It serves the name, and would stop for the batch.</summary>
+    /// <summary>It serves the name, and would stop for the batch, or has yet to show that this version holds.</summary>
     Serving,
 
     /// <summary>It has no version of the name, but may serve something else.</summary>
@@ -41,13 +41,16 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
     // By node, the last batch that an earlier rollout of this version has sent; null until they are needed.
     private Dictionary<string, UnkeptBatch>? _earlierBatches;
 
+    // A repeated deploy checks all servers that have the version, but a rollback leaves them alone.
+    private bool MayMissCheck => options is { IsRollback: true, ChecksAfterPause: true };
+
     /// <summary>Brings the records up to date with the last survey.</summary>
     public IEnumerable<RolloutStep> Update(ServerTable servers)
     {
         if (options.Keeps && survey.Error is null)
         {
             List<RpcMember> selected = survey.Members.FindAll(selection.Matches);
-            if (_earlierBatches is null && survey.Records.Count > 0 && selected.Exists(MayBeTaken))
+            if (_earlierBatches is null && survey.Records.Count > 0 && (MayMissCheck || selected.Exists(MayBeTaken)))
             {
                 yield return AskForEarlierBatches();
             }
@@ -217,7 +220,7 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
         if (last.State == RecordState.Ok || last.IsUnchanged)
         {
             bool isSkipped = isOfVersion && options.Target.Details is not { IsForced: true };
-            return (isSkipped ? Service.HasVersion : Service.Serving, 0);
+            return (isSkipped && !OwesCheck(server.Name, last) ? Service.HasVersion : Service.Serving, 0);
         }
 
         // A crash may lose the end of a plain event's record. The tag shows its success, but may not have spread yet.
@@ -236,6 +239,18 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
         return _earlierBatches?.GetValueOrDefault(server.Name) is { } earlier && earlier.Time < last.Mark.Event.Time
             ? (Service.Taken, earlier.Time)
             : (Service.OutOfService, 0);
+    }
+
+    // An earlier try has ended with this server's batch, perhaps during the pause, or the server has failed that check.
+    private bool OwesCheck(string node, RunRecord last)
+    {
+        ulong time = last.Mark.Event.Time;
+        if (!MayMissCheck || _earlierBatches?.GetValueOrDefault(node)?.Time != time)
+        {
+            return false;
+        }
+
+        return last.State != RecordState.Ok || _earlierBatches.Values.All(batch => batch.Time <= time);
     }
 
     private (Service Service, ulong TakenAt) JudgeWithoutRecord(ServerProgress server, RpcMember member)

@@ -177,6 +177,12 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
         RolloutPlanner planner = new(options, new TargetSelection(options.Target), fleet.Members, number: 1, this);
         while (planner.Next(fleet.Now) is { } step)
         {
+            if (line.Has("interrupted") && step is SleepStep sleep && sleep.Time == options.Pause)
+            {
+                planner.Abandon(mayHaveSent: false);
+                break;
+            }
+
             fleet.Do(step, options.Payload);
             planner.Verify();
         }

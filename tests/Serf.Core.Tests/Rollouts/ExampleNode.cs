@@ -120,7 +120,7 @@ internal sealed class ExampleNode(string name)
 
         // After a pause, a failed check takes the tag as after a run.
         bool isSkipped = batch is { Details.IsForced: false } && HasTag && Version == KeptEntry.LabelOf(batch);
-        bool keepsTag = isSkipped && _batch!.Rollout != batch.Rollout;
+        bool keepsTag = isSkipped && (_record!.IsUnchanged || _batch!.Rollout != batch.Rollout);
         _batch = batch;
         _record = new(RunMark.Of(batch), RecordState.Running) { IsUnchanged = keepsTag };
         EventReport report = (isSkipped ? null : FailCommand(now)) ?? Check();
