@@ -10,6 +10,9 @@ internal enum CatchUpStage : byte
     Idle,
     Fetching,
 
+    /// <summary>It fetches after a failed fetch. The files may be lost, so this holds back no other name.</summary>
+    FetchingAgain,
+
     /// <summary>The node has the files, and may have to wait for its turn.</summary>
     Ready,
 
@@ -43,11 +46,15 @@ internal sealed class CatchUpRequest(KeptEntry entry, KeptFetch fetch)
 
     public bool HasFailed { get; private set; }
 
+    /// <summary>The last fetch has failed.</summary>
+    public bool LacksFiles { get; set; }
+
     /// <summary>Other names wait for it.</summary>
     public bool HoldsNode => Stage is CatchUpStage.Fetching or CatchUpStage.Ready or CatchUpStage.Sent;
 
     public void End(bool hasFailed, Instant now)
     {
+        fetch.Cancel();
         RepeatAt = now + _backoff.DelayAfter(_count++);
         HasFailed = hasFailed;
         Stage = CatchUpStage.Idle;
@@ -56,6 +63,7 @@ internal sealed class CatchUpRequest(KeptEntry entry, KeptFetch fetch)
     /// <summary>The next try needs no pause.</summary>
     public void Abandon()
     {
+        fetch.Cancel();
         RepeatAt = Instant.LongAgo;
         Stage = CatchUpStage.Idle;
     }
