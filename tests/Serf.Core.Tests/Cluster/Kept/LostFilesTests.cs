@@ -10,7 +10,7 @@ namespace Serf.Core.Tests.Cluster.Kept;
 /// <summary>No node has the files of a kept deploy. A server has failed to fetch them once, and is trying again.</summary>
 public sealed class LostFilesTests
 {
-    private readonly SimCluster _cluster = new(SimCluster.NewWorld(seed: 1, machineCountMax: 2));
+    private readonly SimCluster _cluster = new(SimCluster.NewWorld(seed: 1, machineCountMax: 3));
     private readonly Machine _sender;
     private readonly Machine _server;
     private readonly SentFiles _files;
@@ -19,8 +19,12 @@ public sealed class LostFilesTests
     public LostFilesTests()
     {
         (_sender, _server) = (_cluster.Add(), _cluster.Add());
-        _cluster.Form(2);
+        Machine absent = _cluster.Add();
+        _cluster.Form(3);
         _cluster.Run(5);
+
+        // It may come back with the files, so each fetch waits for minutes.
+        absent.Agent!.Kill(isPowerLost: true);
         _files = new SentFiles(_cluster.Random, 100);
         _app = RecordOf(serial: 1).With(new EventFiles(_files.Id));
         Keep("app", _app);
