@@ -46,8 +46,9 @@ public sealed class LeftoverTests : DeployCluster
         AssertEnds(0, "", Anna(web1, "kept", "-delete", "app"));
         Boot(web2);
 
-        AwaitEntries("web1/events/files", 1);
-        AwaitEntries("web2/events/files", 1);
+        // One directory stays, with the file of its uses.
+        AwaitEntries("web1/events/files", 2);
+        AwaitEntries("web2/events/files", 2);
         Assert.All([web1, web2], server => Assert.Equal(["v2"], ArchivesOf(server)));
         Ship(web1, "v1");
     }

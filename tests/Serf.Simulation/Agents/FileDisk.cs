@@ -12,6 +12,7 @@ internal sealed class FileDisk(SimRandom random)
 {
     private readonly SortedDictionary<ByteString, SortedDictionary<string, Content>> _sets = [];
     private readonly SortedSet<ByteString> _ofCommands = [];
+    private readonly SortedDictionary<ByteString, byte[]> _uses = [];
 
     public bool IsFull { get; set; }
 
@@ -50,7 +51,8 @@ internal sealed class FileDisk(SimRandom random)
     public bool Has(ByteString id) => _sets.ContainsKey(id);
 
     public List<StoredFiles> List(Func<ByteString, long> usedAt) =>
-        [.. _sets.Select(set => new StoredFiles(set.Key, SizeOf(set.Value), usedAt(set.Key), _ofCommands.Contains(set.Key)))];
+        [.. _sets.Select(set => new StoredFiles(
+            set.Key, SizeOf(set.Value), usedAt(set.Key), _ofCommands.Contains(set.Key), _uses.GetValueOrDefault(set.Key)))];
 
     public bool HasWhole(SentFiles files, bool mustBeSynced = false) =>
         files.Contents.Append((Name: FileStore.ManifestName, Bytes: files.Manifest.Bytes)).All(file =>
@@ -97,12 +99,24 @@ internal sealed class FileDisk(SimRandom random)
         }
     }
 
+    public string? SaveUses(ByteString id, byte[] uses)
+    {
+        if (IsFull)
+        {
+            return "no space left on device";
+        }
+
+        _uses[id] = uses;
+        return null;
+    }
+
     /// <param name="isCutShort">Some of the files stay.</param>
     public void Remove(ByteString id, bool isCutShort)
     {
         if (!isCutShort)
         {
             _sets.Remove(id);
+            _uses.Remove(id);
             _ofCommands.Remove(id);
         }
         else if (_sets.GetValueOrDefault(id) is { } set)

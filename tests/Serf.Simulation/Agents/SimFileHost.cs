@@ -73,6 +73,8 @@ internal sealed class SimFileHost(SimAgent agent) : IFileHost
 
     public void Mark(ByteString id, bool isForCommands) => Disk.Mark(id, isForCommands);
 
+    public string? SaveUses(ByteString id, byte[] uses) => IsDying ? null : Disk.SaveUses(id, uses);
+
     public void Remove(ByteString id)
     {
         if (!IsDying)

@@ -52,7 +52,7 @@ internal sealed class FileExchange : NodePart
         Instant.Min(_store?.Deadline ?? Instant.Never, Earliest(_fetches, static fetch => fetch.Deadline));
 
     /// <inheritdoc cref="FileStore.Start"/>
-    public void Start(ulong storeEnd, Instant now) => _store?.Start(storeEnd, now);
+    public void Start(ulong storeEnd, List<UserEvent> steps, Instant now) => _store?.Start(storeEnd, steps, now);
 
     /// <returns>Null unless this node has, or is fetching, these files.</returns>
     public FileManifest? ManifestOf(ByteString id) => _store?.Find(id)?.OfferedManifest;
@@ -63,9 +63,8 @@ internal sealed class FileExchange : NodePart
     /// <inheritdoc cref="FileStore.Discard"/>
     public void Discard(ByteString id, Instant now) => _store?.Discard(id, now);
 
-    /// <inheritdoc cref="FileStore.RecordDeletion"/>
-    public void RecordDeletion(UserEvent deletion, List<UserEvent> steps, Instant now) =>
-        _store?.RecordDeletion(deletion, steps, now);
+    /// <inheritdoc cref="FileStore.RecordSteps"/>
+    public void RecordSteps(List<UserEvent> steps, Instant now) => _store?.RecordSteps(steps, now);
 
     /// <summary>The node has accepted an event with files. Handlers have not received it yet.</summary>
     public void OnEventAccepted(UserEvent userEvent, EventFiles files, Instant now)

@@ -88,7 +88,7 @@ internal sealed class FileSet(ByteString id)
 
     public FilePurpose Purpose { get; set; }
 
-    public FileUses Uses { get; } = new();
+    public FileUses Uses { get; init; } = new();
 
     /// <summary>A deploy or a kept event with these files selects this node.</summary>
     public bool IsOfOwnVersion { get; set; }

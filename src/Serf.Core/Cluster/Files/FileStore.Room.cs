@@ -47,21 +47,6 @@ internal sealed partial class FileStore
         }
     }
 
-    /// <summary>Lets the files of a deleted deploy go like those of a command, unless others have them too.</summary>
-    /// <param name="steps">The versions and attempts of all names that have files, before the deletion.</param>
-    public void RecordDeletion(UserEvent deletion, List<UserEvent> steps, Instant now)
-    {
-        steps.ForEach(step => Find(step.Files!.Id)?.Uses.Add(step));
-        foreach (FileSet set in _sets.Values)
-        {
-            set.Uses.Delete(deletion.Name, deletion.Keep!.Serial);
-            if (set.Uses.AreDeleted)
-            {
-                DropSoon(set, now);
-            }
-        }
-    }
-
     /// <summary>Until <see cref="Unhold"/>, these files are dropped only if others do not fit without that.</summary>
     public void Hold(ByteString id) => _held.Add(id);
 
@@ -96,6 +81,7 @@ internal sealed partial class FileStore
         bool isOwn = userEvent.Keep is not null && userEvent.Target?.FiltersMatch(Node.Tags) != false;
         set.IsOfOwnVersion |= isOwn;
         set.Uses.Add(userEvent);
+        UpdateUses(set, now);
 
         // A run or a fetch has outlasted the deletion.
         if (userEvent.IsDeploy && set.Uses.AreDeleted)

@@ -1,40 +1,107 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster.Persistence;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Files;
 
-/// <summary>The deploys and events that have the files of a <see cref="FileSet"/> in this agent.</summary>
+/// <summary>
+/// The deploys and events that have a <see cref="FileSet"/> (<c>docs/protocol/files.md#deleted-deploys</c>).
+/// They are saved beside the files, because the table of kept names forgets old versions and attempts.
+/// </summary>
 internal sealed class FileUses
 {
-    // By name: the highest serials of a deploy with these files, and of a deletion.
-    private readonly Dictionary<ByteString, (ulong Used, ulong Deleted)> _deploys = new(ByteString.Comparer);
+    public const int SizeMax = 16384;
+
+    private static readonly ChecksumFormat _format = new(version: 1, SizeMax, "The files go by their age");
+
+    // The highest serial with these files, of each name that was not deleted since.
+    private readonly SortedDictionary<ByteString, ulong> _deploys = [];
     private bool _hasEvent;
 
+    /// <summary>A deploy has had the files. Only then are the uses saved.</summary>
+    public bool HadDeploy { get; private set; }
+
+    /// <summary>The disk lacks a change.</summary>
+    public bool IsUnsaved { get; set; }
+
     /// <summary>Only deploys have had the files, and each was deleted since.</summary>
-    public bool AreDeleted =>
-        !_hasEvent && _deploys.Count > 0 && _deploys.Values.All(static one => one.Used < one.Deleted);
+    public bool AreDeleted => HadDeploy && !_hasEvent && _deploys.Count == 0;
+
+    /// <summary>A file that is damaged or of a later version counts as an event, so it is never replaced.</summary>
+    public static FileUses Read(ReadOnlySpan<byte> file)
+    {
+        VarintReader fields = new(_format.Unwrap(file).Body);
+        FileUses uses = new() { HadDeploy = true, _hasEvent = fields.Number(1) == 1 };
+        while (!fields.Rest.IsEmpty)
+        {
+            uses._deploys[ByteString.Copy(fields.Text())] = fields.Number();
+        }
+
+        uses._hasEvent |= fields.IsDamaged;
+        return uses;
+    }
+
+    public byte[] Encode()
+    {
+        using ByteBuffer body = new();
+        Varint.Write(_hasEvent ? 1UL : 0UL, body);
+        foreach ((ByteString name, ulong serial) in _deploys)
+        {
+            Varint.WriteText(name.Span, body);
+            Varint.Write(serial, body);
+        }
+
+        return _format.Wrap(body.Written);
+    }
 
     public void Add(UserEvent userEvent)
     {
         if (userEvent.IsDeploy)
         {
-            (ulong used, ulong deleted) = _deploys.GetValueOrDefault(userEvent.Name);
-            _deploys[userEvent.Name] = (Math.Max(used, userEvent.Keep!.Serial), deleted);
+            AddDeploy(userEvent.Name, userEvent.Keep!.Serial);
         }
-        else
+        else if (userEvent.Command is null)
         {
             // A member that is down fetches the files of an event later, but never those of a command.
-            _hasEvent |= userEvent.Command is null;
+            AddEvent();
         }
     }
 
-    public void Delete(ByteString name, ulong serial)
+    public void AddEvent()
     {
-        if (_deploys.TryGetValue(name, out (ulong Used, ulong Deleted) known))
+        IsUnsaved |= HadDeploy && !_hasEvent;
+        _hasEvent = true;
+        _deploys.Clear();
+    }
+
+    /// <returns>Whether these deletions have ended the last use.</returns>
+    public bool Delete(List<UserEvent> deletions)
+    {
+        int count = _deploys.Count;
+        foreach (UserEvent deletion in deletions.TakeWhile(_ => _deploys.Count > 0))
         {
-            _deploys[name] = (known.Used, Math.Max(known.Deleted, serial));
+            if (_deploys.TryGetValue(deletion.Name, out ulong serial) && serial < deletion.Keep!.Serial)
+            {
+                _deploys.Remove(deletion.Name);
+                IsUnsaved = true;
+            }
+        }
+
+        return count > 0 && AreDeleted;
+    }
+
+    private void AddDeploy(ByteString name, ulong serial)
+    {
+        IsUnsaved |= !HadDeploy;
+        HadDeploy = true;
+
+        // No deletion removes the files of an event, so the names do not matter then.
+        if (!_hasEvent && (!_deploys.TryGetValue(name, out ulong known) || known < serial))
+        {
+            _deploys[name] = serial;
+            IsUnsaved = true;
         }
     }
 }

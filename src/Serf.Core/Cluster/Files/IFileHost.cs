@@ -47,10 +47,14 @@ internal interface IFileHost
     /// <summary>Keeps <see cref="StoredFiles.IsForCommands"/> for the next start, if it can.</summary>
     void Mark(ByteString id, bool isForCommands);
 
+    /// <summary>Replaces <see cref="StoredFiles.Uses"/> in one step, and syncs them.</summary>
+    string? SaveUses(ByteString id, byte[] uses);
+
     void Remove(ByteString id);
 }
 
 /// <summary>A directory of <see cref="IFileHost"/>.</summary>
 /// <param name="UsedAt">When its manifest was last written, in milliseconds since 1970.</param>
 /// <param name="IsForCommands">See <see cref="FilePurpose.Commands"/>.</param>
-internal sealed record StoredFiles(ByteString Id, long Size, long UsedAt, bool IsForCommands);
+/// <param name="Uses">The encoded <see cref="FileUses"/>. Null for none, and empty if they cannot be read.</param>
+internal sealed record StoredFiles(ByteString Id, long Size, long UsedAt, bool IsForCommands, byte[]? Uses);

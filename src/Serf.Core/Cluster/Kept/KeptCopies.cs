@@ -43,12 +43,11 @@ internal sealed class KeptCopies(
         }
     }
 
-    /// <summary>Call this before the table takes the deletion, and forgets which files the name has had.</summary>
-    public void OnDeleting(UserEvent deletion, Instant now)
+    /// <summary>The table has taken a version, an attempt or a deletion.</summary>
+    public void OnStepTaken(Instant now)
     {
-        IEnumerable<UserEvent?> steps =
-            table.Entries.SelectMany(static one => one.Versions.Append(one.LastDeploy).Append(one.LastRollback));
-        files.RecordDeletion(deletion, [.. steps.OfType<UserEvent>().Where(static one => one.Files is not null)], now);
+        files.RecordSteps(table.Steps(), now);
+        Wake(now);
     }
 
     /// <summary>Finds out whether any live node has the files of a version, by fetching them.</summary>

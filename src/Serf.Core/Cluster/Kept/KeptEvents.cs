@@ -374,11 +374,6 @@ internal sealed class KeptEvents : NodePart
             return false;
         }
 
-        if (record.Keep!.Step == KeepStep.Deletion)
-        {
-            Copies.OnDeleting(record, now);
-        }
-
         if (!entry.Add(record))
         {
             return false;
@@ -386,7 +381,7 @@ internal sealed class KeptEvents : NodePart
 
         Save(now);
         Requests.Update();
-        Copies.Wake(now);
+        Copies.OnStepTaken(now);
         return true;
     }
 

@@ -101,8 +101,8 @@ internal sealed class KeptTable
         return entry;
     }
 
-    /// <summary>The steps of all names, as far as a file or a response has room. The least needed are last.</summary>
-    public List<UserEvent> Records()
+    /// <summary>The versions, deletions and attempts of all names. The least needed are last.</summary>
+    public List<UserEvent> Steps()
     {
         IEnumerable<UserEvent?> steps = Entries.Select(static entry => entry.Latest)
             .Concat(Entries.Select(static entry => entry.Before))
@@ -110,9 +110,15 @@ internal sealed class KeptTable
             .Concat(Entries.SelectMany(static entry => entry.Versions.Skip(2)))
             .Concat(Entries.Select(static entry => entry.LastDeploy))
             .Concat(Entries.Select(static entry => entry.LastRollback));
+        return [.. steps.OfType<UserEvent>()];
+    }
+
+    /// <summary>The <see cref="Steps"/>, as far as a file or a response has room.</summary>
+    public List<UserEvent> Records()
+    {
         List<UserEvent> records = [];
         int size = 0;
-        foreach (UserEvent step in steps.OfType<UserEvent>())
+        foreach (UserEvent step in Steps())
         {
             size += step.WireName.Length + (step.Payload?.Length ?? 0);
             if (size <= RecordsSizeMax)

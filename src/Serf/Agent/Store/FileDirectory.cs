@@ -19,6 +19,7 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
     private const uint DirectoryMode = 0b111_000_000;
 
     private const string CommandSuffix = ".command";
+    private const string UsesSuffix = ".uses";
 
     // A twentieth of the disk stays free, but no more than this.
     private const long ReserveMax = 2L << 30;
@@ -47,8 +48,9 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
         List<string> names = NamesIn(_path);
         foreach (string name in names)
         {
-            if (name.EndsWith(CommandSuffix, StringComparison.Ordinal)
-                && !names.Contains(name[..^CommandSuffix.Length]))
+            // A crash or an earlier release has left these without their directory.
+            if (name.Split('.', 2) is [{ } owner, { } suffix]
+                && $".{suffix}" is CommandSuffix or UsesSuffix or UsesSuffix + ".new" && !names.Contains(owner))
             {
                 Libc.RemoveFile($"{_path}/{name}");
             }
@@ -65,7 +67,8 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
                 file => size += Libc.TryStat(directory + file, out FileStat stat) ? stat.Size : 0);
             _ = Libc.TryStat(directory + FileStore.ManifestName, out FileStat manifest);
             bool isForCommands = IsRegular($"{_path}/{name}{CommandSuffix}");
-            found.Add(new StoredFiles(new(Convert.FromHexString(name)), size, manifest.ChangedAt, isForCommands));
+            ByteString id = new(Convert.FromHexString(name));
+            found.Add(new StoredFiles(id, size, manifest.ChangedAt, isForCommands, ReadUses(id)));
         }
 
         return found;
@@ -156,6 +159,12 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
         }
     }
 
+    public string? SaveUses(ByteString id, byte[] uses)
+    {
+        _ = Libc.MakeDirectory(_path, DirectoryMode);
+        return StateDirectory.Working.Replace(DirectoryOf(id) + UsesSuffix, uses);
+    }
+
     public void Remove(ByteString id)
     {
         _held.FindAll(held => held.Id == id).ForEach(Release);
@@ -163,6 +172,7 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
         _unsynced.RemoveWhere(path => path.StartsWith(directory, StringComparison.Ordinal));
         DirectoryTree.Remove(directory);
         Mark(id, isForCommands: false);
+        Libc.RemoveFile(directory + UsesSuffix);
     }
 
     private static bool IsRegular(string path) =>
@@ -179,6 +189,18 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
     }
 
     private string DirectoryOf(ByteString id) => $"{_path}/{Convert.ToHexStringLower(id.Span)}";
+
+    private byte[]? ReadUses(ByteString id)
+    {
+        try
+        {
+            return StateDirectory.Working.ReadAll(DirectoryOf(id) + UsesSuffix, FileUses.SizeMax);
+        }
+        catch (SerfException)
+        {
+            return [];
+        }
+    }
 
     private void Hold(ByteString id, string name)
     {
