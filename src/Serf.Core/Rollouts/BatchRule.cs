@@ -31,7 +31,8 @@ namespace Serf.Rollouts;
 /// and goes first. That is also how a stopped rollback resumes after the outage: a taken server passes, and frees the
 /// others. A failure that has cost nothing is <i>free</i>. It never stops a rollback, and after
 /// <see cref="Patience"/> the others go on while that server is still at work. A deploy must also reach its
-/// <c>-expect</c>, so it goes on like that only if it could do without all such servers.
+/// <c>-expect</c>, so it goes on like that only if it could do without all such servers. A rollback also keeps its
+/// version without them, and only its exit code waits for their results.
 /// </para>
 /// <para>
 /// <b>A server that stays down</b> cannot pass, so it would stop every repeat. Every release has gone on without it,
@@ -144,6 +145,10 @@ internal sealed class BatchRule(RolloutOptions options, ServerTable servers)
         return server.Report is { State: RunState.NotRun } or { HasDiskError: true }
             || (server.Report?.LastResults is [_, ..] results && results.TrueForAll(static one => one.Kind.IsRefusal));
     }
+
+    /// <summary>No server is left but those that the rollout has gone on without.</summary>
+    public bool AwaitsOnlySick(Instant now) =>
+        servers.Rest.Count == 0 && servers.All.TrueForAll(one => !one.IsPending || MayGoOnWithout(one, now));
 
     public BatchDecision Decide(Instant now)
     {

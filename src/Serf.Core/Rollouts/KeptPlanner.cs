@@ -203,6 +203,14 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
         yield return new NestedSteps(Begin());
     }
 
+    /// <summary>For a rollback that waits only for sick servers. <see cref="Keep"/> still follows.</summary>
+    public PublishStep EarlyRecord(RolloutPlanner batches)
+    {
+        Invariant.Holds(batches.MayKeep && !IsTrial && !IsRepair, "no result that is still open can stop the record");
+        MayHaveKept = true;
+        return new(RecordOf(batches), _wanted!.Payload);
+    }
+
     /// <summary>Sends the record, and waits until the nodes that have run the version have it, and show it.</summary>
     public IEnumerable<RolloutStep> Keep(RolloutPlanner batches)
     {

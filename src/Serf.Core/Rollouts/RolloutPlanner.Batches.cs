@@ -152,8 +152,8 @@ internal sealed partial class RolloutPlanner
         _isSending = false;
         _lastSentAt = _now;
 
-        // The rule may let the next batch start before this one has ended.
-        bool isBrief = _rule.CanSpare && Rest.Count > batch.Count && !MayLoseAgent
+        // The rule may let the next batch start, or a rollback keep its version, before this batch has ended.
+        bool isBrief = _rule.CanSpare && (Rest.Count > batch.Count || _options.IsRollback) && !MayLoseAgent
             && batch.Exists(static one => BatchRule.IsOutOfService(one.Service));
         RecordSent(batch, send.Id, isBrief);
         ReadStep follow =

@@ -38,6 +38,7 @@ internal sealed partial class RolloutPlanner
     {
         _awaitsVerdicts = true;
         bool hasExplained = false;
+        bool hasKept = false;
         for (int round = 0; MustAwaitVerdicts(); round++)
         {
             if (!hasExplained && _rule.Decide(_now) is { SparesLastServer: true } decision)
@@ -46,6 +47,14 @@ internal sealed partial class RolloutPlanner
                 _reporter.Hint(
                     $"the last server in service waits for the result of {NameList.Of(NamesOf(decision.Servers))}. "
                     + "To take it now, interrupt this command, and repeat it with -batch=100%");
+            }
+
+            if (!hasKept && MayKeepEarly())
+            {
+                hasKept = true;
+                string sick = NameList.Of(NamesOf(_rule.Decide(_now).Servers));
+                _reporter.Progress($"Keeping this version now. Only the exit code waits for {sick}");
+                yield return new KeepEarlyStep();
             }
 
             if (round > 0)
@@ -71,6 +80,10 @@ internal sealed partial class RolloutPlanner
             StopFor(StopReason.AgentLost);
         }
     }
+
+    // Until the record is sent, new and returning servers install the version that the rollback removes.
+    private bool MayKeepEarly() => _options is { IsRollback: true, Target.Nodes.Count: 0 } && _survey.Error is null
+        && _rule.AwaitsOnlySick(_now) && Outcome.SucceededCount > 0 && MayKeep;
 
     private bool MustAwaitVerdicts() => _survey.Error is null
         ? _rule.Decide(_now).Action == NextAction.AwaitVerdicts

@@ -61,6 +61,9 @@ internal sealed class ClaimStep(TurnClaim claim) : RolloutStep
     public TurnClaim Claim => claim;
 }
 
+/// <summary>Sends <see cref="KeptPlanner.EarlyRecord"/>. A refusal is no error: the record is sent again.</summary>
+internal sealed class KeepEarlyStep : RolloutStep;
+
 /// <summary>Gives the user's files to the client's agent.</summary>
 internal sealed class UploadStep : RolloutStep;
 

@@ -2,6 +2,7 @@ using System;
 using System.IO;
 using System.Linq;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Serf.Blackbox.Harness;
 using Serf.Blackbox.Invites;
 using Xunit;
@@ -45,6 +46,30 @@ public sealed class ServingTests : DeployCluster
         AssertEnds(0, "Warning: an earlier try of this version may have taken down web1", Try(web2, "v2", "-batch=1"));
 
         Assert.Equal("v1 v2", Runs("web2"));
+    }
+
+    [Theory]
+    [InlineData("-batch=1")]
+    [InlineData("-batch=100%")]
+    public void A_new_server_gets_the_version_of_a_rollback_that_waits_only_for_a_broken_server(string batch)
+    {
+        Machine web1 = Server("web1", Web);
+        Server("web2", Web);
+        Server("web3", Web);
+        Ship(web1, "v1", "-batch=1");
+        Write("fail-web3-v2", "");
+        Ship(web1, "v2", "-expect=2");
+        string hold = Write("hold-web3-v1", "");
+
+        SerfProcess rollback = BeginAs("anna", web1, "rollback", batch, "app");
+        Eventually.True(
+            "v1 is kept", 2 * Patience, () => Regex.IsMatch(Anna(web1, "kept", "app").Output, "v1 +kept"), rollback.Describe);
+        Server("web4", Web);
+        AwaitRun("web4", "v1");
+        File.Delete(hold);
+
+        AssertEnds(0, "Only the exit code waits for web3", ResultOf(rollback));
+        Assert.Equal(("v1 v2 v1", "v1"), (Runs("web3"), Runs("web4")));
     }
 
     [Theory]

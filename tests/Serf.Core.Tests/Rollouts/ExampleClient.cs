@@ -120,7 +120,7 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
         {
             HasBefore = kept.Before.Length > 0,
             KeptExpectation = KeptPlanner.GuardOf(line.Value("-batch") is not null, Expected),
-        });
+        }, kept);
         if (batches.MayKeep)
         {
             DoSteps(kept.Keep(batches));
@@ -172,7 +172,7 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
             EntryNode = _facts.EntryNode,
         };
 
-    private RolloutPlanner RunBatches(RolloutOptions options)
+    private RolloutPlanner RunBatches(RolloutOptions options, KeptPlanner? kept = null)
     {
         RolloutPlanner planner = new(options, new TargetSelection(options.Target), fleet.Members, number: 1, this);
         while (planner.Next(fleet.Now) is { } step)
@@ -183,7 +183,7 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
                 break;
             }
 
-            fleet.Do(step, options.Payload);
+            fleet.Do(step is KeepEarlyStep ? kept!.EarlyRecord(planner) : step, options.Payload);
             planner.Verify();
         }
 

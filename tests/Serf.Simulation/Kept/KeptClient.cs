@@ -70,7 +70,7 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
             subject.Releases.Add(_release);
             Agent.Note($"rolls out {_release}: {_release.Details}");
             cluster.See("kept: serial ahead of the clock", _release.Serial > (ulong)Agent.WallTime);
-            DoSteps(Planner.Begin(), () => clients.Begin(Agent, _release.Rollout, _release.Rollout.Options, Conclude));
+            DoSteps(Planner.Begin(), () => clients.Begin(Agent, _release.Rollout, _release.Rollout.Options, Conclude, KeepEarly));
         });
 
     /// <summary>As a deploy does whose file is missing.</summary>
@@ -100,6 +100,9 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
         IsBusy = true;
         _connection = new AgentConnection(agent, () => End(failure: null));
     }
+
+    private void KeepEarly(RolloutPlanner batches, AgentConnection connection, Action done) =>
+        Publish(Planner.EarlyRecord(batches), connection, _ => done());
 
     private void Conclude(RolloutClient batches)
     {
@@ -223,7 +226,7 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
                 _connection.Read(read.Id, read.Waits ? _recordTime : null, (node, report) => Take(read, node, report), done);
                 break;
             case PublishStep publish:
-                Publish(publish, done);
+                Publish(publish, _connection, done);
                 break;
             case UploadStep:
                 Upload(done);
@@ -259,7 +262,7 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
         }
     }
 
-    private void Publish(PublishStep step, Action<string?> done)
+    private void Publish(PublishStep step, AgentConnection connection, Action<string?> done)
     {
         KeepMark mark = step.Target.Keep!;
         if (mark.Step == KeepStep.Record && mark.Serial == _release!.Serial)
@@ -285,7 +288,7 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
 
         byte[] payload = step.Payload ?? [];
         ByteString wireName = subject.WireNameOf(step.Target, payload, Agent.WallTime, SimSigner.Key);
-        _connection.Send(step.Target, wireName, payload, (id, refusal) =>
+        connection.Send(step.Target, wireName, payload, (id, refusal) =>
         {
             step.Id = id;
             done(refusal);

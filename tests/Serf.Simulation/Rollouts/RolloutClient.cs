@@ -36,6 +36,9 @@ internal sealed class RolloutClient : IRolloutReporter
     /// <summary>The steps that it does before it dies.</summary>
     public int StepsLeft { get; set; } = int.MaxValue;
 
+    /// <summary>Does a <see cref="KeepEarlyStep"/> on that connection, and then calls the action.</summary>
+    public Action<RolloutPlanner, AgentConnection, Action>? KeepEarly { get; init; }
+
     /// <summary>Null before the client knows the members.</summary>
     public RolloutPlanner? Planner { get; private set; }
 
@@ -156,6 +159,10 @@ internal sealed class RolloutClient : IRolloutReporter
                 break;
             case ClaimStep claim:
                 _connection.Claim(claim.Claim, Advance);
+                break;
+            case KeepEarlyStep:
+                Cluster.See("rollback: kept before the result of a sick server");
+                KeepEarly!(Planner!, _connection, Advance);
                 break;
             case ListMembersStep list:
                 List(list);

@@ -77,12 +77,18 @@ internal sealed class RolloutClients
     };
 
     /// <param name="options">Those of the rollout, with the place from which it resumes.</param>
-    public void Begin(SimAgent agent, SentRollout rollout, RolloutOptions options, Action<RolloutClient> ended)
+    public void Begin(
+        SimAgent agent, SentRollout rollout, RolloutOptions options, Action<RolloutClient> ended,
+        Action<RolloutPlanner, AgentConnection, Action>? keepEarly = null)
     {
         RolloutPart part = _checker.Begin(rollout, agent.Machine);
         _open.Add(part);
         bool dies = !IsCalm && Random.Below(4) == 0;
-        new RolloutClient(agent, options, part, End) { StepsLeft = dies ? Random.Below(30) : int.MaxValue }.Begin();
+        new RolloutClient(agent, options, part, End)
+        {
+            StepsLeft = dies ? Random.Below(30) : int.MaxValue,
+            KeepEarly = keepEarly,
+        }.Begin();
 
         void End(RolloutClient client)
         {

@@ -102,6 +102,7 @@ internal sealed class KeptRollout : IProgressReporter
     {
         RolloutEnd end = RolloutEnd.Stopped;
         rollout.RepeatsKept = Planner.RepeatsKept;
+        rollout.KeepEarly = () => KeepEarly(rollout);
         _context.Screen?.Begin(Planner.Version, Heading(), isFirst: Status is null);
         try
         {
@@ -193,6 +194,18 @@ internal sealed class KeptRollout : IProgressReporter
 
     private ClientFacts Facts() => new(
         _client.OwnName() ?? "", _cluster, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), (ulong)Random.Shared.Next());
+
+    private void KeepEarly(Rollout rollout)
+    {
+        try
+        {
+            Publish(Planner.EarlyRecord(rollout.Planner));
+        }
+        catch (RpcClientException exception) when (!exception.IsAway && !_client.IsInterrupted)
+        {
+            Print($"Warning: the version is not kept yet: {exception.Message}");
+        }
+    }
 
     private void Keep(Rollout rollout, FollowRunsRequest follow)
     {

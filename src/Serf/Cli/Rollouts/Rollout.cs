@@ -53,6 +53,9 @@ internal sealed class Rollout(
     /// <summary>The version is the kept one, whatever becomes of this rollout.</summary>
     public bool RepeatsKept { get; set; }
 
+    /// <summary>Does the <see cref="KeepEarlyStep"/> of a rollback.</summary>
+    public Action? KeepEarly { get; set; }
+
     /// <summary>Until then, there is no <see cref="Planner"/>.</summary>
     public bool HasBegun => _planner is not null;
 
@@ -315,6 +318,12 @@ internal sealed class Rollout(
         if (step is ClaimStep claim)
         {
             client.Claim(new(claim.Claim.ToBytes(), sender.Sign?.PublicKey));
+            return;
+        }
+
+        if (step is KeepEarlyStep)
+        {
+            KeepEarly!();
             return;
         }
 
