@@ -175,10 +175,7 @@ internal abstract class Command(FlagSet flags)
         {
             fail(MisplacedTokens.Hide(Failure + exception.Message) + "\n");
             bool lacksStore = exception is RpcClientException { Kind: RpcErrorKind.NoEventStore };
-
-            // In a pipe, a failed connection prints exactly what HashiCorp Serf does.
-            string? nextStep = context.IsErrorTerminal ? (exception as RpcClientException)?.NextStep : null;
-            WriteNextStep(context, lacksStore ? StoreAdvice : nextStep);
+            WriteNextStep(context, lacksStore ? StoreAdvice : NextStepOf(context, exception));
             Hint.UnlistedKey(context, [exception.Message]);
         }
 
@@ -210,7 +207,11 @@ internal abstract class Command(FlagSet flags)
                 : throw new CommandException("Error: Invalid tag: '" + text + "'");
         });
 
-    private static void WriteNextStep(CliContext context, string? text)
+    // In a pipe, a failed connection prints exactly what HashiCorp Serf does.
+    protected static string? NextStepOf(CliContext context, Exception exception) =>
+        context.IsErrorTerminal ? (exception as RpcClientException)?.NextStep : null;
+
+    protected static void WriteNextStep(CliContext context, string? text)
     {
         if (text is not null)
         {

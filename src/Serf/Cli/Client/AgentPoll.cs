@@ -14,7 +14,7 @@ internal sealed class AgentPoll<TResponse>(Func<RpcClient> connect, Func<RpcClie
     public RpcClient? Client { get; private set; }
 
     /// <summary>Why the last poll failed; null if it succeeded.</summary>
-    public string? Error { get; private set; }
+    public RpcClientException? Error { get; private set; }
 
     /// <returns>Null if the agent is unreachable. The next call reconnects.</returns>
     /// <exception cref="RpcClientException">The agent rejected the request.</exception>
@@ -29,13 +29,13 @@ internal sealed class AgentPoll<TResponse>(Func<RpcClient> connect, Func<RpcClie
         catch (RpcClientException exception) when (exception.IsAway)
         {
             Dispose();
-            Error = exception.Message;
+            Error = exception;
             return null;
         }
     }
 
     /// <exception cref="RpcClientException">The agent is unreachable or rejected the request.</exception>
-    public TResponse Need() => Poll() ?? throw new RpcClientException(Error!);
+    public TResponse Need() => Poll() ?? throw Error!;
 
     public void Dispose()
     {

@@ -145,7 +145,9 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
         {
             // stdout belongs to the command.
             client?.Dispose();
-            return Fail(context, 1, Failure + exception.Message);
+            int status = Fail(context, 1, Failure + exception.Message);
+            WriteNextStep(context, NextStepOf(context, exception));
+            return status;
         }
 
         if (reply.Outcome == RpcNames.Won)

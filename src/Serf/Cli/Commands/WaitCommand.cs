@@ -93,7 +93,7 @@ internal sealed class WaitCommand(FlagSet flags) : ClientCommand(flags)
 
         if (members is null)
         {
-            throw new RpcClientException(poll.Error!);
+            throw poll.Error!;
         }
 
         context.Output.Write(isForAgent ? "" : MemberList.Format(members, isJson));

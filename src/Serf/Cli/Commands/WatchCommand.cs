@@ -104,7 +104,7 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
         while (true)
         {
             List<RpcMember>? members = poll.Poll();
-            string? hint = members is null ? $"the agent is not responding, retrying: {poll.Error}"
+            string? hint = members is null ? $"the agent is not responding, retrying: {poll.Error!.Message}"
                 : notReadyReason is not null ? RpcNames.NotJoined + notReadyReason
                 : null;
             if (hint is not null && hint != lastHint)

@@ -97,7 +97,7 @@ internal sealed class TopSession(CliContext context, Func<RpcClient> connect, Fu
 
                 // If there is no response, keep showing the last state.
                 _state = poll.Poll() ?? _state;
-                _error = poll.Error;
+                _error = poll.Error?.Message;
             }
         }
         catch (Exception exception) when (exception is RpcClientException or SerfException or CommandException)

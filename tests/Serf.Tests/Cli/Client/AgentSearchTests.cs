@@ -103,6 +103,8 @@ public sealed class AgentSearchTests : IDisposable
 
         Assert.Equal(Port, failure.Message);
         Assert.Contains("SERF_RPC_ADDR", failure.NextStep, StringComparison.Ordinal);
+        using AgentPoll<string> poll = new(() => throw failure, static _ => "");
+        Assert.Equal(failure.NextStep, Assert.Throws<RpcClientException>(poll.Need).NextStep);
     }
 
     private string Connect(AgentSearch search) => search.Connect(
