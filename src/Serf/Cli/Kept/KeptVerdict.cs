@@ -347,7 +347,7 @@ internal sealed class KeptVerdict(RolloutFacts facts, NextCommands next, int? wi
     private string RollbackAdvice()
     {
         if (facts is { End: RolloutEnd.Failed, MayHaveChanged: false, Failures: [_, ..] }
-            && facts.Failures.TrueForAll(static one => one.Event is null))
+            && facts.Failures.TrueForAll(static one => one.Event is null && !ServerFailure.IsRefusal(one.Report)))
         {
             return $"No node has changed. If no live node has the files of {facts.Label}, start one that has them, "
                 + $"or deploy {facts.Label} again with its files";
