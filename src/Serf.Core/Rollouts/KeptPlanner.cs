@@ -257,6 +257,13 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
             yield return new NestedSteps(SignAgain(before));
         }
 
+        // The serial is only above those that the live nodes know.
+        if (Down.Count > _members.FindAll(IsAlive).Count)
+        {
+            reporter.Progress("Warning: most servers are down. If they are only cut off, a deploy or a deletion among "
+                + "them can replace this version when they return");
+        }
+
         if (After is { IsDeploy: true, HoldersText: { } holders })
         {
             // A rollback brings no new files, and has no such flag.

@@ -48,6 +48,19 @@ public sealed class ServingTests : DeployCluster
         Assert.Equal("v1 v2", Runs("web2"));
     }
 
+    [Fact]
+    public void A_version_that_is_kept_while_most_servers_are_down_gets_a_warning()
+    {
+        Machine web1 = Server("web1", Web);
+        Machine[] others = [Server("web2", Web), Server("web3", Web)];
+        Assert.DoesNotContain("most servers", Try(web1, "v1").Error, StringComparison.Ordinal);
+        Array.ForEach(others, static one => one.Process.Send(Signal.Kill));
+        Eventually.True(
+            "both have failed", Patience, () => Regex.Count(web1.Cli("members").Output, " failed ") == 2, web1.Process.Describe);
+
+        AssertEnds(0, "Warning: most servers are down", Try(web1, "v2"));
+    }
+
     [Theory]
     [InlineData("-batch=1")]
     [InlineData("-batch=100%")]
