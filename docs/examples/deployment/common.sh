@@ -6,6 +6,20 @@ here=$(dirname "$0")
 LC_ALL=C
 umask 077
 
+# require SETTING EXPRESSION FORM: stops a typing slip here. A server might accept it, as cron accepts a job that never runs.
+require() {
+    eval "printf '%s\n' \"\$$1\"" | grep -Eqx "$2" && return
+    echo "$1 in $here/settings.sh must be $3" >&2
+    exit 1
+}
+for setting in NAME APP_USER JOB_NAME; do require $setting '[A-Za-z0-9_-]+' 'one word of letters, digits, - and _'; done
+for setting in PORT DRAIN_SECONDS PAUSE_SECONDS; do require $setting '[0-9]+' 'a whole number'; done
+for setting in START MIGRATE JOB; do require $setting '.+' 'a command in quotes'; done
+require WRITABLE '( *[^ ,/][^ ,]*)* *' "relative paths with spaces between them, such as 'storage log'"
+require CHECK_PATH '/[^ ]*' 'a path that starts with /'
+require DOMAIN '[A-Za-z0-9.-]+' 'one host name, such as www.example.com'
+require JOB_TIME '([01][0-9]|2[0-3]):[0-5][0-9]' 'a time of the form HH:MM'
+
 files=$(mktemp -d)
 trap 'rm -rf "$files"' EXIT
 trap 'exit 1' HUP INT TERM

@@ -10,15 +10,19 @@ ROLE=web
 BUILD=build
 
 # START, MIGRATE and JOB run in the code's directory, as APP_USER, with your secrets in the environment.
+# If the application reads its secrets only from a file, let a script in your build write that file into WRITABLE.
 # START is one command that stays in the foreground. The load balancer and localhost must both reach its port.
 PORT=8080
 START="gunicorn --bind 0.0.0.0:$PORT mysite.wsgi"
 # Without a database, set this to true.
 MIGRATE='python3 manage.py migrate'
 # The code is read-only, except for these directories, such as 'storage log tmp'. They start empty, and survive deploys.
+# Each server has its own. To share uploads, mount shared storage on their directory, such as /var/lib/myapp/media.
+# APP_USER must own that storage, so create the user yourself, with the same user ID on all servers.
 WRITABLE='media'
 
 # A page that fails when the application cannot work, and how long a server may take to serve it after a restart.
+# A redirect passes the check, so name the page itself.
 CHECK_PATH=/
 CHECK_TIMEOUT=1m
 # How many servers are updated at once. Take at most half, or the load balancer assumes an outage and keeps using them.

@@ -16,14 +16,39 @@ wiki_serves() {
 # The systems reach no mirror, so the download runs outside. They are chroots, where PrivateUsers cannot work.
 add_prometheus() {
     cp "$base/etc/apt/sources.list" "$directory/web1/etc/apt"
+    units='prometheus prometheus-alertmanager prometheus-blackbox-exporter'
     chroot "$directory/web1" sh -ec 'apt-get clean; apt-get update -qq
-        apt-get install -y -qq --no-install-recommends --download-only prometheus prometheus-blackbox-exporter' >&2
-    for unit in prometheus prometheus-blackbox-exporter; do
+        apt-get install -y -qq --no-install-recommends --download-only '"$units" >&2
+    for unit in $units; do
         mkdir "$directory/web1/etc/systemd/system/$unit.service.d"
         printf '[Service]\nPrivateUsers=no\n' >"$directory/web1/etc/systemd/system/$unit.service.d/test.conf"
     done
     host=web1
     check 'Prometheus is installed' 'dpkg --force-unsafe-io -i /var/cache/apt/archives/*.deb && : >/etc/apt/sources.list'
+    # The alerts of a dead Prometheus then expire after one minute, not four.
+    echo 'ARGS=--rules.alert.resend-delay=15s' >"$directory/web1/etc/default/prometheus"
+}
+
+# nginx on the workstation stands in for a heartbeat service, and logs the body of each request.
+add_heartbeat_service() {
+    cat >"$directory/laptop/etc/nginx/conf.d/heartbeat.conf" <<'END'
+log_format body escape=none $request_body;
+server {
+    listen 8000;
+    location /secret { access_log /var/log/heartbeats body; proxy_pass http://127.0.0.1:8000/ok; }
+    location /ok { return 200; }
+}
+END
+    host=laptop
+    check 'the heartbeat service runs' 'systemctl start nginx'
+}
+
+# refuses SETTING COMMAND ERROR: with this setting, a script of the example fails with that error.
+refuses() {
+    adapt "$1"
+    locally "$1 is refused" "! sh deploy/$2"
+    said "$3"
+    sed -i '$d' "$home/deploy/settings.sh"
 }
 
 # prometheus_finds WHAT QUERY
@@ -72,6 +97,15 @@ for host in $members; do
         'grep -zFx "PASSWORD=new \$one #" /proc/$(systemctl show -P MainPID wiki)/environ && ! su anna -c "cat /etc/wiki.env"'
 done
 
+say "Typing slips in the settings"
+for slip in "JOB_NAME='clean up'" JOB_TIME=2.30 PAUSE_SECONDS=5s MIGRATE= "WRITABLE='log, tmp'" "WRITABLE='log /tmp'" \
+    CHECK_PATH=version DOMAIN=https://lb1; do
+    refuses "$slip" 'release.sh slip' "^${slip%%=*} in deploy/settings.sh must be"
+done
+refuses APP_USER=wkii 'configure.sh slip wiki.env' 'belongs to wiki, but APP_USER is wkii'
+refuses NAME=wkii 'schedule.sh slip1' 'no configuration for wkii'
+refuses "JOB='echo \"open'" 'schedule.sh slip2' 'Syntax error'
+
 say "The cron job"
 host=web1
 adapt "JOB_TIME=$(inside 'date +%H:%M')" "JOB='id -un >>log/job && printenv PASSWORD >>log/job'"
@@ -97,9 +131,34 @@ locally 'the site is still up' "ssh lb1 sudo nginx -t && $is_secure"
 say "A dead site raises an alert"
 add_prometheus
 install -D -m 644 "$home/site.crt" "$directory/web1/etc/ssl/certs/site.pem"
+add_heartbeat_service
+sed 's|https://heartbeat.example.com|http://10.0.0.7:8000|; s|smtp.example.com|127.0.0.1|' \
+    "$example/alertmanager.yml.example" >"$home/alertmanager.yml"
 follow docs/guide.md alerts
+sed 's|http://||' "$home/alertmanager.yml" >"$home/bad.yml"
+locally 'a bad file for Alertmanager is refused' '! sh deploy/monitor.sh web1 bad.yml'
+said 'journalctl -t amtool'
+host=web1
+check 'the good one stays, and other users cannot read it' \
+    'cd /etc/prometheus && amtool check-config alertmanager.yml && ! su anna -c "cat alertmanager.yml"'
 prometheus_finds 'it scrapes all agents' 'sum(up{job="serf"}) == 5'
 prometheus_finds 'the site is up' 'probe_success == 1 unless on () ALERTS{alertname="SiteDown"}'
 locally 'the application stops' 'serf run -tag=role=web -- systemctl stop wiki'
 prometheus_finds 'the certificate expires soon' 'ALERTS{alertname="SiteCertificateExpires"}'
 prometheus_finds 'the alert fires' 'ALERTS{alertname="SiteDown",alertstate="firing",instance="https://lb1/version"}'
+alerts_for='amtool --alertmanager.url=http://127.0.0.1:9093 alert query --receiver'
+await 'it is routed to the team' "$alerts_for team | grep SiteDown"
+check 'Watchdog is not' "! $alerts_for team | grep Watchdog"
+
+say "The heartbeat ends when Prometheus dies"
+host=laptop
+await 'the heartbeat repeats' '[ "$(grep -c Watchdog /var/log/heartbeats)" -ge 2 ]'
+host=web1
+check 'Prometheus stops while Watchdog fires' "$alerts_for heartbeat | grep Watchdog && systemctl stop prometheus"
+seconds_max=120
+await 'Watchdog expires' "$alerts_for heartbeat >/tmp/alerts && ! grep Watchdog /tmp/alerts"
+seconds_max=60
+# Alertmanager would report the end of the alert within its group_interval.
+sleep 15
+host=laptop
+check 'nothing else has passed for a heartbeat' '! grep -E "resolved|SiteDown" /var/log/heartbeats'

@@ -117,8 +117,10 @@ locally 'it opens on the workstation' 'curl -fsS http://127.0.0.1:7374/ | grep -
 
 # These systems have no Prometheus. example.sh runs a real one.
 say "Get alerts"
-ln -s /bin/true "$directory/web1/usr/bin/promtool"
-for unit in prometheus prometheus-blackbox-exporter; do
+for tool in promtool amtool; do ln -s /bin/true "$directory/web1/usr/bin/$tool"; done
+chroot "$directory/web1" groupadd prometheus
+cp "$example/alertmanager.yml.example" "$home/alertmanager.yml"
+for unit in prometheus prometheus-alertmanager prometheus-blackbox-exporter; do
     printf '[Service]\nExecStart=sleep infinity\n' >"$directory/web1/etc/systemd/system/$unit.service"
 done
 step alerts

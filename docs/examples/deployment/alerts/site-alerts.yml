@@ -18,3 +18,10 @@ groups:
     annotations:
       summary: "The certificate of {{ $labels.instance }} expires within two weeks"
       description: Renew it, and run balance.sh with a new version.
+- name: heartbeat
+  rules:
+  - alert: Watchdog
+    expr: vector(1)
+    annotations:
+      summary: This alert always fires, to show that Prometheus and Alertmanager work
+      description: Send it only to a heartbeat service, which notifies you when it no longer arrives.

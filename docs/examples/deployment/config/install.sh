@@ -3,8 +3,14 @@ set -eu
 . ./settings.sh
 
 data=/var/lib/${NAME:?}
-id "$APP_USER" > /dev/null 2>&1 || useradd --system --home-dir "$data" "$APP_USER"
 mkdir -p "$data"
+# Another user could not write the existing files, and the check would not notice.
+owner=$(stat -L -c %U "$data")
+if [ "$owner" != root ] && [ "$owner" != "$APP_USER" ]; then
+    echo "$data belongs to $owner, but APP_USER is $APP_USER" >&2
+    exit 1
+fi
+id "$APP_USER" > /dev/null 2>&1 || useradd --system --home-dir "$data" "$APP_USER"
 chown "$APP_USER" "$data"
 install run "/usr/local/bin/$NAME-run"
 
