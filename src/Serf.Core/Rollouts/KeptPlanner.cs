@@ -32,6 +32,9 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
 
     private WantedVersion? _wanted;
     private EventId _attempt;
+
+    // A server that joins afterwards gets this record with a table, and cannot confirm it.
+    private (PublishStep Step, List<string> Nodes)? _earlyRecord;
     private string _entryNode = "";
 
     // All members as they were last listed.
@@ -68,6 +71,9 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
 
     /// <summary>The record may have left the client, so a lost connection does not mean a failure.</summary>
     public bool MayHaveKept { get; private set; }
+
+    /// <summary>The agent has the <see cref="EarlyRecord"/> on its disk.</summary>
+    public bool HasKeptEarly { get; private set; }
 
     /// <summary>The record of this rollout is confirmed.</summary>
     public bool HasKept { get; private set; }
@@ -208,7 +214,16 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
     {
         Invariant.Holds(batches.MayKeep && !IsTrial && !IsRepair, "no result that is still open can stop the record");
         MayHaveKept = true;
-        return new(RecordOf(batches), _wanted!.Payload);
+        PublishStep step = new(RecordOf(batches), _wanted!.Payload);
+        _earlyRecord = (step, batches.Succeeded);
+        return step;
+    }
+
+    /// <summary>Lets the verdict say that the version is kept, should the user stop waiting.</summary>
+    public IEnumerable<RolloutStep> ConfirmEarlyRecord()
+    {
+        yield return new NestedSteps(AwaitStatus(IsConfirmedBy));
+        HasKeptEarly = After is not null && IsConfirmedBy(After);
     }
 
     /// <summary>Sends the record, and waits until the nodes that have run the version have it, and show it.</summary>
@@ -234,7 +249,7 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
         }
 
         MayHaveKept = true;
-        yield return new NestedSteps(Confirm(RecordOf(batches), nodes));
+        yield return new NestedSteps(Confirm(RecordOf(batches), _earlyRecord?.Nodes ?? nodes));
         if (Stop is null)
         {
             yield return new NestedSteps(Finish(batches));
@@ -432,8 +447,13 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
     /// <summary>Sends a record or a deletion, and waits until these nodes have synced it.</summary>
     private IEnumerable<RolloutStep> Confirm(EventTarget target, List<string> nodes)
     {
-        PublishStep publish = new(target, _wanted!.Payload);
-        yield return publish;
+        // Nodes would refuse a second copy.
+        PublishStep publish = _earlyRecord?.Step ?? new(target, _wanted!.Payload);
+        if (publish.Id.Time == 0)
+        {
+            yield return publish;
+        }
+
         Dictionary<string, EventReport> reports = [];
         yield return new ReadStep(publish.Id, ReadPurpose.Internal, waits: true, (node, report) =>
         {

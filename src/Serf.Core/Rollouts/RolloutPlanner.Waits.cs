@@ -20,6 +20,8 @@ internal sealed partial class RolloutPlanner
     // By then, a batch that has not arrived has expired.
     private static readonly TimeSpan _arrivalTimeMax = TimeSpan.FromMinutes(1);
 
+    private bool _hasKeptEarly;
+
     private IEnumerable<RolloutStep> Pause()
     {
         // The pause is for the servers that have changed.
@@ -38,7 +40,6 @@ internal sealed partial class RolloutPlanner
     {
         _awaitsVerdicts = true;
         bool hasExplained = false;
-        bool hasKept = false;
         for (int round = 0; MustAwaitVerdicts(); round++)
         {
             if (!hasExplained && _rule.Decide(_now) is { SparesLastServer: true } decision)
@@ -49,9 +50,9 @@ internal sealed partial class RolloutPlanner
                     + "To take it now, interrupt this command, and repeat it with -batch=100%");
             }
 
-            if (!hasKept && MayKeepEarly())
+            if (!_hasKeptEarly && MayKeepEarly())
             {
-                hasKept = true;
+                _hasKeptEarly = true;
                 string sick = NameList.Of(NamesOf(_rule.Decide(_now).Servers));
                 _reporter.Progress($"Keeping this version now. Only the exit code waits for {sick}");
                 yield return new KeepEarlyStep();

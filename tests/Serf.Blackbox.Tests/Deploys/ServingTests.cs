@@ -66,23 +66,28 @@ public sealed class ServingTests : DeployCluster
     [InlineData("-batch=100%")]
     public void A_new_server_gets_the_version_of_a_rollback_that_waits_only_for_a_broken_server(string batch)
     {
-        Machine web1 = Server("web1", Web);
-        Server("web2", Web);
-        Server("web3", Web);
-        Ship(web1, "v1", "-batch=1");
-        Write("fail-web3-v2", "");
-        Ship(web1, "v2", "-expect=2");
-        string hold = Write("hold-web3-v1", "");
-
-        SerfProcess rollback = BeginAs("anna", web1, "rollback", batch, "app");
-        Eventually.True(
-            "v1 is kept", 2 * Patience, () => Regex.IsMatch(Anna(web1, "kept", "app").Output, "v1 +kept"), rollback.Describe);
+        SerfProcess rollback = RollBackBesideHungServer(Server("web1", Web), batch);
         Server("web4", Web);
         AwaitRun("web4", "v1");
-        File.Delete(hold);
+        File.Delete(PathOf("hold-web3-v1"));
 
-        AssertEnds(0, "Only the exit code waits for web3", ResultOf(rollback));
+        CliResult result = ResultOf(rollback);
+        AssertEnds(0, "Only the exit code waits for web3", result);
+        Assert.DoesNotContain("did not confirm", result.Error, StringComparison.Ordinal);
         Assert.Equal(("v1 v2 v1", "v1"), (Runs("web3"), Runs("web4")));
+    }
+
+    [Fact]
+    public void A_server_that_still_hangs_when_the_client_of_a_kept_rollback_has_died_has_an_alarm()
+    {
+        Machine web1 = Server("web1", Web);
+
+        RollBackBesideHungServer(web1, "-batch=1").Send(Signal.Kill);
+
+        // A server that has just joined gets a minute.
+        Eventually.True(
+            "it has an alarm", Patience + TimeSpan.FromMinutes(1),
+            () => Anna(web1, "kept").Error.Contains("web3: still installing", StringComparison.Ordinal), web1.Process.Describe);
     }
 
     [Theory]
@@ -109,5 +114,20 @@ public sealed class ServingTests : DeployCluster
         string[] lines = [.. result.Output.Split('\n').Where(static line => line.Contains("web3", StringComparison.Ordinal))];
         Assert.Contains("begun on web3, and ended", lines[3000], StringComparison.Ordinal);
         Assert.Equal(format == "json" ? [true] : [], lines[3001..].Select(static line => (bool)JsonNode.Parse(line)!["success"]!));
+    }
+
+    // Returns when the version is kept.
+    private SerfProcess RollBackBesideHungServer(Machine web1, string batch)
+    {
+        Server("web2", Web);
+        Server("web3", Web);
+        Ship(web1, "v1", "-batch=1");
+        Write("fail-web3-v2", "");
+        Ship(web1, "v2", "-expect=2");
+        Write("hold-web3-v1", "");
+        SerfProcess rollback = BeginAs("anna", web1, "rollback", batch, "app");
+        Eventually.True(
+            "v1 is kept", 2 * Patience, () => Regex.IsMatch(Anna(web1, "kept", "app").Output, "v1 +kept"), rollback.Describe);
+        return rollback;
     }
 }

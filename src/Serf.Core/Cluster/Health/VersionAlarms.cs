@@ -183,21 +183,24 @@ internal sealed class VersionAlarms(
 
     private bool IsAboutToChange(RecordSummary recent)
     {
-        // Nobody watches a catch-up, so it counts as missing until it has succeeded.
         if (recent.State != RecordState.Ok)
         {
-            return recent.Mark.Origin != RunOrigin.CatchUp;
+            return !IsUnwatched(recent.Mark);
         }
 
         // Its tag is on its way, unless the version has been withdrawn since.
         return recent.Mark.Origin != RunOrigin.Kept || HasKeptLabel(recent.Label);
     }
 
+    // A catch-up, or a batch without which a version was kept, counts as missing until it has succeeded.
+    private bool IsUnwatched(RunMark run) => run.Origin == RunOrigin.CatchUp
+        || (run.Origin == RunOrigin.Kept && run.Rollout.Time <= status.Record?.Details?.LamportTime);
+
     private RecordSummary? RecordOf(string node) =>
         summaries.GetValueOrDefault(node)?.Records.Find(record => record.Key == _key);
 
     private bool IsInstalling(KeptNode node) =>
-        RecordOf(node.Name) is { State: RecordState.Running, Mark.Origin: RunOrigin.CatchUp };
+        RecordOf(node.Name) is { State: RecordState.Running } record && IsUnwatched(record.Mark);
 
     // A catch-up that cannot fetch its files counts as failed, but leaves no record.
     private bool MayLackFiles(KeptNode node) => node.State == KeptNode.Failed && status.Record?.Files is not null

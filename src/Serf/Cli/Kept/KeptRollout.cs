@@ -137,6 +137,10 @@ internal sealed class KeptRollout : IProgressReporter
         {
             end = Planner.HasSucceeded ? RolloutEnd.Kept : RolloutEnd.KeptWithoutSick;
         }
+        else if (Planner.HasKeptEarly && end == RolloutEnd.Stopped && rollout is { Failures: [_, ..] })
+        {
+            end = RolloutEnd.KeptWithoutSick;
+        }
         else if (Planner.MayHaveKept)
         {
             end = RolloutEnd.MayBeKept;
@@ -200,6 +204,7 @@ internal sealed class KeptRollout : IProgressReporter
         try
         {
             Publish(Planner.EarlyRecord(rollout.Planner));
+            DoSteps(Planner.ConfirmEarlyRecord());
         }
         catch (RpcClientException exception) when (!exception.IsAway && !_client.IsInterrupted)
         {
