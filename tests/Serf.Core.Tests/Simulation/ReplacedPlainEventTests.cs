@@ -15,6 +15,8 @@ public sealed class ReplacedPlainEventTests
     private readonly SimCluster _cluster = new(SimCluster.NewWorld(seed: 1, machineCountMax: 2));
     private readonly KeptSubject _subject = new("site", isDeploy: false);
 
+    private RolloutClients Clients => field ??= new(_cluster) { IsCalm = true };
+
     [Fact]
     public void A_node_that_knows_only_the_attempt_of_a_first_rollout_skips_it_when_it_returns()
     {
@@ -36,6 +38,33 @@ public sealed class ReplacedPlainEventTests
         Assert.Equal([true, false], away.Runs.ConvertAll(KeptRunChecker.IsPlain));
     }
 
+    [Fact]
+    public void A_node_that_knows_the_name_as_deleted_skips_it_when_it_returns()
+    {
+        (Machine entry, Machine away) = (AddMachine(), AddMachine());
+        _cluster.Observers.Add(new SlowPlainRuns(away));
+        _cluster.Form(2);
+        _cluster.Run(3);
+        RollOut(entry);
+        NewClient().Begin(entry.Agent!, static client => client.Delete());
+        _cluster.Run(5);
+        entry.Agent!.Send(_subject.Name, "first"u8.ToArray(), coalesce: false, static (_, _) => { });
+        entry.Agent.Send(_subject.Name, "waiting"u8.ToArray(), coalesce: false, static (_, _) => { });
+        _cluster.Run(3);
+        away.Agent!.Kill(isPowerLost: true);
+        _cluster.Run(30);
+        RollOut(entry);
+
+        _cluster.Isolate([away.Slot], seconds: 45);
+        _cluster.Start(away);
+        _cluster.Run(90);
+
+        Assert.Equal([false, true, false], away.Runs.ConvertAll(KeptRunChecker.IsPlain));
+    }
+
+    private KeptClient NewClient() =>
+        new(_subject, new(_cluster, _subject, new KeptRunChecker(_cluster, _subject)), Clients, _cluster);
+
     private Machine AddMachine()
     {
         Machine machine = _cluster.Add();
@@ -47,8 +76,7 @@ public sealed class ReplacedPlainEventTests
     private void RollOut(Machine entry)
     {
         WantedVersion wanted = new([1], EventTarget.Of([], [KeptRelease.Tag]), new() { Batch = "1" });
-        KeptChecker checker = new(_cluster, _subject, new KeptRunChecker(_cluster, _subject));
-        KeptClient client = new(_subject, checker, new RolloutClients(_cluster), _cluster);
+        KeptClient client = NewClient();
         client.Begin(entry.Agent!, _ => client.RollOut(wanted, target =>
         {
             RolloutOptions options = new(_subject.Name, target, wanted.Payload, new NodeCount(1))
@@ -59,6 +87,17 @@ public sealed class ReplacedPlainEventTests
         }));
         _cluster.RunUntil(() => client.IsBusy ? "the rollout has not ended" : null, seconds: 240);
         _cluster.Run(20);
+    }
+
+    private sealed class SlowPlainRuns(Machine machine) : AgentObserver
+    {
+        public override void OnRunStarted(SimRun run)
+        {
+            if (run.Machine == machine && KeptRunChecker.IsPlain(run))
+            {
+                run.Duration = TimeSpan.FromSeconds(20);
+            }
+        }
     }
 
     // The machine stops during its first run, and hears of no batch.
