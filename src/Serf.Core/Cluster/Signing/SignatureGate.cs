@@ -72,6 +72,9 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
 
     public UsedSignatures Used => used;
 
+    /// <summary>Another node has sent the event as a job, and this node does not know its queue yet.</summary>
+    public Predicate<UserEvent> LacksQueue { get; set; } = static _ => false;
+
     /// <summary>Checks an event for handlers: a live one, or one that is read from the store.</summary>
     /// <returns>Null if the name needs no signature.</returns>
     public Admission? Admit(UserEvent userEvent, long wallTime)
@@ -112,13 +115,13 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     }
 
     /// <summary>
-    /// Checks an event that has just arrived. One that this node has missed may become a job only through a member's
-    /// table, which does not know its position here.
+    /// Checks an event that has just arrived. One that this node has missed, or whose queue it lacks, may become a job
+    /// only through a member's table, which does not know its position here.
     /// </summary>
     /// <inheritdoc cref="Admit(UserEvent, long)"/>
     public Admission? AdmitArrival(UserEvent userEvent, long wallTime)
     {
-        bool mayComeAsJob = userEvent is { IsFetched: true, IsStored: true } && MayBeJob(userEvent);
+        bool mayComeAsJob = userEvent.IsStored && MayBeJob(userEvent) && (userEvent.IsFetched || LacksQueue(userEvent));
         bool isNew = userEvent.Signature is { } signature && used.Find(signature) is null;
         return mayComeAsJob && isNew && _signers.Of(userEvent.Name) is { } signers
             ? Admit(signers, userEvent, JobPlaceOf(userEvent), wallTime)

@@ -240,6 +240,21 @@ public sealed class SignatureGateTests : ISignatureFile
     }
 
     [Fact]
+    public void A_job_that_arrives_before_its_queue_is_no_replay_when_a_table_brings_it_again()
+    {
+        UserEvent signed = Event("deploy", position: 1);
+        UserEvent live = new(1, signed.WireName, signed.Payload, false) { Position = 1, Origin = new() { Class = EventClass.Job } };
+        _gate.LacksQueue = static _ => true;
+        Assert.Null(_gate.AdmitArrival(live, Start)!.Rejection);
+
+        Assert.Null(RejectionOfJob(time: 1));
+        Assert.Equal(SignatureGate.Replayed, RejectionOfJob(time: 2));
+
+        string? RejectionOfJob(ulong time) =>
+            _gate.AdmitJob(new(time, signed.WireName, signed.Payload, false), retry: default, Start).Admission!.Rejection;
+    }
+
+    [Fact]
     public void A_start_records_the_signatures_that_a_crash_has_lost()
     {
         (UserEvent saved, UserEvent lost) = (Event("deploy", position: 1), Event("deploy", position: 3));
