@@ -13,7 +13,8 @@ require() {
     exit 1
 }
 for setting in NAME APP_USER JOB_NAME; do require $setting '[A-Za-z0-9_-]+' 'one word of letters, digits, - and _'; done
-for setting in PORT DRAIN_SECONDS PAUSE_SECONDS; do require $setting '[0-9]+' 'a whole number'; done
+require PORT '[0-9]+' 'a whole number'
+for setting in DRAIN_SECONDS PAUSE_SECONDS; do require $setting '[0-9]+(\.[0-9]+)?' 'a number without a unit'; done
 for setting in START MIGRATE JOB; do require $setting '.+' 'a command in quotes'; done
 require WRITABLE '( *[^ ,/][^ ,]*)* *' "relative paths with spaces between them, such as 'storage log'"
 require CHECK_PATH '/[^ ]*' 'a path that starts with /'

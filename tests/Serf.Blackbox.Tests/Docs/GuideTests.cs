@@ -77,7 +77,7 @@ public sealed class GuideTests : BlackboxTest
             Run("! " + _guide["config"]));
         Assert.Contains("Run configure.sh first", Run("! " + _guide["migration"]), StringComparison.Ordinal);
         Assert.Equal(
-            "JOB_TIME must have the form HH:MM, but is 2.30\n",
+            "JOB_TIME in deploy/settings.sh must be a time of the form HH:MM\n",
             Run("echo JOB_TIME=2.30 >> deploy/settings.sh; ! " + _guide["cron"]));
     }
 
