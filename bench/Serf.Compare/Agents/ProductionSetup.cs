@@ -17,6 +17,14 @@ internal sealed class ProductionSetup : IDisposable
 
     public string PathOf(string name) => Path.Combine(_directory.FullName, name);
 
+    /// <summary>Limits the event store. One with room would put off its packing until a burst is over.</summary>
+    public string SmallStoreFlag()
+    {
+        string path = PathOf("store.json");
+        File.WriteAllText(path, """{"event_store_size": "4MiB"}""");
+        return $"-config-file={path}";
+    }
+
     /// <param name="flags">More flags for the agent of each number.</param>
     /// <param name="join">The flag by which they join the first one.</param>
     public AgentCluster Start(

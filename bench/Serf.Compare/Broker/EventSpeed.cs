@@ -1,5 +1,4 @@
 using System.Collections.Generic;
-using System.IO;
 using System.Linq;
 using Serf.Compare.Agents;
 using Serf.Compare.Measures;
@@ -63,13 +62,10 @@ internal sealed class EventSpeed(string releasePath) : Measure
     private static Burst MeasureAgents(Binary binary)
     {
         using ProductionSetup setup = new();
-
-        // A store with room would put off its packing until the burst is over.
-        string smallStore = setup.PathOf("store.json");
-        File.WriteAllText(smallStore, """{"event_store_size": "4MiB"}""");
+        string smallStore = setup.SmallStoreFlag();
 
         // A member gets the full rate only when it has answered a ping.
-        using AgentCluster cluster = setup.Init(binary, ReceiverCount + 1, _ => [$"-config-file={smallStore}"])
+        using AgentCluster cluster = setup.Init(binary, ReceiverCount + 1, _ => [smallStore])
             .Settled(ReceiverCount);
         using EventLoad events = EventLoad.ToOthers(cluster.Nodes);
         return Loads.Sustained(events, TrialCount, cluster.Processes);

@@ -16,8 +16,6 @@ namespace Serf.Compare.Broker;
 /// <param name="releasePath">The program of release 1.20, which may be missing.</param>
 internal sealed class JobSpeed(int nodeCount, string releasePath) : Measure
 {
-    private const int TrialCount = 3000;
-
     // As many as a worker of JetStream pulls at once.
     private const string Prefetch = ",prefetch:32";
 
@@ -36,6 +34,9 @@ internal sealed class JobSpeed(int nodeCount, string releasePath) : Measure
         [ToRelease, .. _plain.All, .. IsSmall ? _prefetched.All : [], .. _released.All, .. _jetStream.All];
 
     private bool IsSmall => nodeCount == 5;
+
+    // The small cluster gets more than its stores hold.
+    private int TrialCount => IsSmall ? 100_000 : 3000;
 
     private Figure ToRelease => IsSmall ? BrokerFigures.JobCost : BrokerFigures.JobRate;
 
@@ -95,9 +96,11 @@ internal sealed class JobSpeed(int nodeCount, string releasePath) : Measure
     {
         using ProductionSetup setup = new();
         string pipe = setup.PathOf("starts");
+        string[] store = IsSmall ? [setup.SmallStoreFlag()] : [];
+        Func<int, string[]> worker = AgentItems.Install(pipe, options: options);
 
         // A member gets the full rate only when it has answered a ping.
-        using AgentCluster cluster = setup.Init(binary, nodeCount, AgentItems.Install(pipe, options: options))
+        using AgentCluster cluster = setup.Init(binary, nodeCount, number => [.. store, .. worker(number)])
             .Settled(seconds: IsSmall ? 4 : 10);
         using AgentItems jobs = new(cluster.Nodes[0], pipe, scrambles: true);
         return Loads.Sustained(jobs, TrialCount, cluster.Processes);
