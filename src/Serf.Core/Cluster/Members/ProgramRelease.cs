@@ -11,8 +11,8 @@ namespace Serf.Cluster.Members;
 /// eager flag, as a MessagePack array of three small numbers. The original reads neither and passes both on.
 /// </summary>
 /// <remarks>
-/// The gates say what a peer can do. A release shares work with the two before it, so each gate goes when the last
-/// release that lacks its subject is no longer <see cref="IsSupported"/>.
+/// The gates say what a peer can do. Each stays while a release that lacks its subject
+/// <see cref="IsSupported"/> (<c>docs/upgrade.md#mixed-releases</c>).
 /// </remarks>
 internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patch)
 {
