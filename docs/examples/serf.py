@@ -2,6 +2,7 @@ import os
 import socket
 import struct
 import threading
+import warnings
 
 # The size in bytes of the length field that follows each of these type codes.
 LENGTHS = {0xC4: 1, 0xC5: 2, 0xC6: 4, 0xD9: 1, 0xDA: 2, 0xDB: 4, 0xDC: 2, 0xDD: 4, 0xDE: 2, 0xDF: 4}
@@ -96,6 +97,9 @@ class Serf:
 
     def send(self, command, body=None):
         """Sends a command and returns its number. Any thread may use it for a command whose reply has no body."""
+        if command in ("event", "publish", "publish-to"):
+            # The agent then refuses an event that no node would run without a signature.
+            body = {"Checked": True, **body}
         with self.lock:
             self.last += 1
             request = pack({"Command": command, "Seq": self.last})
@@ -117,7 +121,10 @@ class Serf:
         number = self.send(command, body)
         while self.receive() != number:
             pass
-        return unpack(self.read) if command in self.WITH_BODY else None
+        reply = unpack(self.read) if command in self.WITH_BODY else None
+        if command in ("publish", "publish-to") and reply.get("Warning"):
+            warnings.warn(reply["Warning"], stacklevel=2)
+        return reply
 
     def records(self, command, body):
         """Sends a command that opens a stream, and returns an iterator over its records."""

@@ -4,6 +4,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 using Serf.Wire.Messages;
 
 namespace Serf.Cluster;
@@ -38,62 +39,104 @@ internal sealed partial class SerfNode
     }
 
     /// <summary>
-    /// Finds out whether an event or a query would be refused wherever it arrives. A node that does not refuse it may
-    /// handle it even without a handler: it may have a stream, or get a worker later.
+    /// Finds out whether an event or a query would be refused wherever it could run. A node that does not refuse it may
+    /// handle it even without a handler: it may have a stream, or get a worker later. A job cannot wait for that if it
+    /// has a worker, because it fails there.
     /// </summary>
     /// <param name="wireName">The name, with its signature if it has one.</param>
     /// <param name="target">Null for all nodes.</param>
     /// <param name="countsThisNode">False if nothing here can ever read it.</param>
     /// <returns>Null unless that is certain.</returns>
-    public string? RefusalByAll(ByteString wireName, EventTarget? target, bool countsThisNode, Instant now)
+    public string? RefusalByAll(
+        ByteString wireName, EventTarget? target, bool countsThisNode, Instant now, bool isQuery = false)
     {
         ByteString name = EventTarget.NameIn(Signature.TakeFrom(wireName, out Signature? signature));
+        bool isJob = !isQuery && target?.Keep is null && _workQueue.IsQueue(name);
+        bool isAcceptedWithoutHandler = false;
         string? refusal = null;
-        if (countsThisNode && IsSelected(target, Name, Tags))
+        string? ofWorker = null;
+        foreach ((ByteString member, SignerSummary signers) in Recipients(target, countsThisNode, now))
         {
-            if (OwnSigners.Of(name) is null)
+            // Not every member's clock is known, so any other member's may stand for it, but never this node's.
+            string? reason = OwnSigners.IsProtectedOn(signers, name)
+                ? RefusalBy(signers, name, signature, member == Name ? [_node.WallTime] : Health.OtherClocks(now))
+                : null;
+            if (reason is not null)
+            {
+                refusal = reason;
+                ofWorker ??= isJob && _workQueue.IsWorker(member, name) ? reason : null;
+            }
+            else if (!isJob || MayRun(member, name))
             {
                 return null;
             }
-
-            refusal = OwnSigners.RejectionOfKey(name, signature) ?? WrongClock.Of(signature!, [_node.WallTime]);
-            if (refusal is null)
+            else
             {
-                return null;
+                isAcceptedWithoutHandler = true;
             }
         }
 
-        string? wrongClock = null;
-        foreach (MemberInfo member in OtherRecipients(now))
+        return isAcceptedWithoutHandler ? ofWorker : refusal;
+    }
+
+    /// <summary>Finds the nodes that may have a handler for an event, and do not accept it now.</summary>
+    /// <inheritdoc cref="RefusalByAll" path="/param"/>
+    /// <returns>A warning for the sender; null if no such node is known.</returns>
+    public string? RefusalBySome(ByteString wireName, EventTarget? target, Instant now)
+    {
+        ByteString name = EventTarget.NameIn(Signature.TakeFrom(wireName, out Signature? signature));
+        (ByteString Member, string Reason)? first = null;
+        int count = 0;
+        foreach ((ByteString member, SignerSummary signers) in Recipients(target, countsThisNode: true, now))
         {
-            if (!IsCounted(member) || !(member.HasUnknownTags || IsSelected(target, member.Name, member.Tags)))
+            if (!OwnSigners.IsProtectedOn(signers, name))
             {
                 continue;
             }
 
-            Signers? signers = SignersOf(member);
-            bool needsSignature = signers is null ? member.Signers.CoversAll : signers.Of(name) is not null;
-            if (!needsSignature)
+            long? clock = member == Name ? _node.WallTime : Health.ClockOf(member, now);
+            if (RefusalBy(signers, name, signature, clock is { } time ? [time] : []) is { } reason
+                && MayRun(member, name))
             {
-                return null;
-            }
-
-            refusal = signature is null ? FailureText.Unsigned : signers?.RejectionOfKey(name, signature);
-
-            // Not every member's clock is known, so any other member's may stand for it, but never this node's.
-            refusal ??= wrongClock ??= WrongClock.Of(signature!, Health.OtherClocks(now));
-            if (refusal is null)
-            {
-                return null;
+                first ??= (member, reason);
+                count++;
             }
         }
 
-        return refusal;
+        if (first is not { } found)
+        {
+            return null;
+        }
+
+        string others = count > 1 ? $" and {count - 1} more" : "";
+        return $"it may not run on {VisibleText.Of(found.Member.ToString())}{others}: {found.Reason}";
     }
 
-    /// <returns>Null if the member's tag does not tell.</returns>
-    private Signers? SignersOf(MemberInfo member) =>
-        member.Signers.Digest == OwnSigners.Summary.Digest ? OwnSigners : KeyHints.Read(member.Signers.Hints);
+    // For a node that protects the name.
+    private string? RefusalBy(SignerSummary signers, ByteString name, Signature? signature, IEnumerable<long> clocks) =>
+        signature is null
+            ? FailureText.Unsigned
+            : OwnSigners.KnownOf(signers)?.RejectionOfKey(name, signature) ?? WrongClock.Of(signature, clocks);
+
+    private bool MayRun(ByteString member, ByteString name) =>
+        _workQueue.IsWorker(member, name) || _workQueue.MayHandle(member, name);
+
+    private IEnumerable<(ByteString Name, SignerSummary Signers)> Recipients(
+        EventTarget? target, bool countsThisNode, Instant now)
+    {
+        if (countsThisNode && IsSelected(target, Name, Tags))
+        {
+            yield return (Name, OwnSigners.Summary);
+        }
+
+        foreach (MemberInfo member in OtherRecipients(now))
+        {
+            if (IsCounted(member) && (member.HasUnknownTags || IsSelected(target, member.Name, member.Tags)))
+            {
+                yield return (member.Name, member.Signers);
+            }
+        }
+    }
 
     private static bool IsSelected(EventTarget? target, ByteString name, Tags tags) =>
         target is null || target.IsEverybody || target.Selects(name, tags);

@@ -47,11 +47,12 @@ internal sealed partial class AgentClient : IJobBackend
         };
         AgentConnection? connection = null;
         RpcResponse reply = await RetryOverloadAsync(_publishes, PublishAsync, cancel).ConfigureAwait(false);
-        string id = AgentErrors.IsTooLarge(reply)
+        PublishReply sent = AgentErrors.IsTooLarge(reply)
             ? throw ClusterErrors.Invalid("job", request.Name.Length + job.Payload.Length, reply.Error)
-            : AgentConnection.Read<PublishReply>(AgentErrors.Check(reply).Body).Id;
+            : AgentConnection.Read<PublishReply>(AgentErrors.Check(reply).Body);
+        _refusals!.Record(job.Name, sent);
         await _workerCheck!.OnJobSentAsync(job.Name, connection!, cancel).ConfigureAwait(false);
-        return id;
+        return sent.Id;
 
         async Task<RpcResponse> PublishAsync()
         {

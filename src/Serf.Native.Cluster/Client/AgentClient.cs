@@ -34,9 +34,12 @@ internal sealed partial class AgentClient(SerfClientOptions options) : IClusterB
     // HashiCorp Serf can lose one of two concurrent changes of tags.
     private readonly SemaphoreSlim _tags = new(1);
 
+    private RefusalLog? _refusals;
+
     public async ValueTask StartAsync(ClusterFeed feed, CancellationToken cancel)
     {
         _workerCheck = new WorkerCheck(feed.Log);
+        _refusals = new RefusalLog(feed.Log);
         await _link.StartAsync(feed, cancel).ConfigureAwait(false);
     }
 
@@ -120,11 +123,17 @@ internal sealed partial class AgentClient(SerfClientOptions options) : IClusterB
             () => outgoing.Target is { } target
                 ? session.Connection.Call(
                     RpcCommands.PublishTo, new(name, payload, coalesce, 0, target.Nodes, target.Tags, IsChecked: true))
-                : session.Connection.Call(RpcCommands.Event, new(name, payload, coalesce) { IsChecked = true }),
+                : session.Connection.Call(
+                    session.Release.KnowsOpenNames ? RpcCommands.Publish : RpcCommands.Event,
+                    new(name, payload, coalesce) { IsChecked = true }),
             cancel).ConfigureAwait(false);
         _ = AgentErrors.IsTooLarge(reply) ? throw ClusterErrors.Invalid(outgoing, reply.Error)
             : AgentErrors.IsBadTarget(reply) ? throw new ArgumentException(reply.Error)
             : AgentErrors.Check(reply);
+        if (session.Release.KnowsOpenNames)
+        {
+            _refusals!.Record(name, AgentConnection.Read<PublishReply>(reply.Body));
+        }
     }
 
     public async ValueTask QueryAsync(QueryParameters query, Action<QueryReply> reply, CancellationToken cancel)

@@ -34,7 +34,7 @@ internal static class ClusterErrors
         : new(
             ClusterError.SignatureNeeded,
             $"Nothing was sent, because {error}. Set SigningKey or SigningKeyFile to a key that the agents list for "
-            + "this name in their \"signers\".");
+            + $"this name in their \"signers\". {RpcNames.OpenNameAdvice}.");
 
     /// <summary>One line about the exception of a handler, for other members.</summary>
     public static string Describe(Exception exception)

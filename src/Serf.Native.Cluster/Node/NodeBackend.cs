@@ -179,7 +179,7 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
             return true;
         }
 
-        if (RefusalByAll(outgoing.Name, outgoing.Target, Reads, now) is { } refusal)
+        if (RefusalByAll(outgoing.Name, outgoing.Target, isQuery: false, now) is { } refusal)
         {
             call.End(refusal);
             return true;
@@ -209,7 +209,7 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
 
     private bool TryQuery(Call call, QueryParameters query, QuerySink sink, Instant now)
     {
-        if (RefusalByAll(query.Name, new(query.FilterNodes, query.FilterTags), Answers, now) is { } refusal)
+        if (RefusalByAll(query.Name, new(query.FilterNodes, query.FilterTags), isQuery: true, now) is { } refusal)
         {
             call.End(refusal);
             return true;
@@ -226,14 +226,15 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
     }
 
     // This node checks no signatures, and stores nothing. It therefore counts exactly if it listens for the name now.
-    private ClusterException? RefusalByAll(
-        ByteString name, EventTarget? target, Func<ClusterInterests, string, bool> listens, Instant now)
+    private ClusterException? RefusalByAll(ByteString name, EventTarget? target, bool isQuery, Instant now)
     {
+        Func<ClusterInterests, string, bool> listens = isQuery ? Answers : Reads;
+
         // The members come first, because listing the interests is too slow for each event.
-        string? reason = Runner.Node.RefusalByAll(name, target, countsThisNode: false, now);
+        string? reason = Runner.Node.RefusalByAll(name, target, countsThisNode: false, now, isQuery);
         if (reason is not null && listens(Runner.Interests, Signature.TakeFrom(name, out _).ToString()))
         {
-            reason = Runner.Node.RefusalByAll(name, target, countsThisNode: true, now);
+            reason = Runner.Node.RefusalByAll(name, target, countsThisNode: true, now, isQuery);
         }
 
         return reason is null ? null : ClusterErrors.RefusedByAll(RpcNames.RefusedByAll + reason);

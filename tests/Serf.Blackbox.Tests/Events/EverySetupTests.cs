@@ -34,6 +34,9 @@ public sealed class EverySetupTests : BlackboxTest
         ["a process detaches by redirecting its output"] = test => test.Detaches(),
     };
 
+    private static readonly string[] _openNames =
+        ["big", "by", "de*", "disk", "hello", "holds", "list", "load", "ping", "print", "queue", "restart"];
+
     private readonly Dictionary<string, string> _variables = [];
     private Setup _setup;
     private string _signer = "";
@@ -48,6 +51,9 @@ public sealed class EverySetupTests : BlackboxTest
 
         /// <summary>As <see cref="Init"/>, and every name needs a signature.</summary>
         Signatures,
+
+        /// <summary>Signatures for all names but those that the behaviours send. The sender has no key.</summary>
+        OpenNames,
     }
 
     public static MatrixTheoryData<Setup, string> Table => new(Enum.GetValues<Setup>(), _behaviours.Keys);
@@ -60,10 +66,10 @@ public sealed class EverySetupTests : BlackboxTest
     public void It_holds(Setup setup, string behaviour)
     {
         _setup = setup;
-        if (setup == Setup.Signatures)
+        if (setup is Setup.Signatures or Setup.OpenNames)
         {
             _signer = "me:" + Succeeded(Cli("keygen", $"-sign={PathOf("me.key")}")).Trim();
-            _variables["SERF_SIGN"] = PathOf("me.key");
+            _variables["SERF_SIGN"] = setup == Setup.Signatures ? PathOf("me.key") : "";
         }
 
         _behaviours[behaviour](this);
@@ -313,8 +319,9 @@ public sealed class EverySetupTests : BlackboxTest
         }
 
         string[] flags = [$"-dir={PathOf(name + ".d")}", $"-node={name}", $"-bind={address}:{Agent.GossipPort}"];
-        Succeeded(Cli(inviter is null ? ["init", .. flags] : ["join", .. flags, Run(inviter, "invite").Trim()]));
-        if (_setup == Setup.Signatures)
+        string[] open = _setup == Setup.OpenNames ? [.. _openNames.Select(one => $"-allow-unsigned={one}")] : [];
+        Succeeded(Cli(inviter is null ? ["init", .. flags, .. open] : ["join", .. flags, Run(inviter, "invite").Trim()]));
+        if (_setup is Setup.Signatures or Setup.OpenNames)
         {
             Write(Path.Combine(name + ".d", "signers.json"), $$$"""{"signers": {"*": ["{{{_signer}}}"]}}""");
         }

@@ -83,6 +83,24 @@ public sealed class ServiceTests : InviteTest
     }
 
     [Fact]
+    public void A_root_node_opens_single_names_but_never_all()
+    {
+        const string Refusal = "cannot allow unsigned events";
+        ServiceMachine machine = Bare();
+        machine.Run($"./serf init -service {Node("web1")} {Signer} -event-handler=user=true '-allow-unsigned=*'");
+        Machine.Fail(machine.Try("serf install -root"), Refusal);
+        Machine.Fail(machine.Try("serf init -root"), Refusal);
+
+        string output = machine.Run("serf init -root -allow-unsigned= -allow-unsigned=queue -add-worker=one:mail,prefetch:8=cat");
+
+        Assert.Contains("as root:\n  user=true\n", output, StringComparison.Ordinal);
+        machine.Run("serf event -wait queue; serf agent -check -config-dir=/etc/serf");
+        Machine.Fail(machine.Try("serf init '-allow-unsigned=*'"), Refusal);
+        Machine.Fail(machine.Try("""echo '{"signers": {"*": ["unsigned"]}}' >/etc/serf/all.json; serf reload"""), Refusal);
+        Machine.Fail(machine.Try("serf event -wait deploy"), "not signed");
+    }
+
+    [Fact]
     public void Root_is_chosen_on_each_machine_and_can_be_undone()
     {
         ServiceMachine first = Bare();

@@ -34,7 +34,9 @@ public sealed class SignedJobTests
 
         Assert.All(Enumerable.Range(1, 10), seed => Assert.Null(new SignedJobWorld((ulong)seed, sights).Run()));
 
-        Assert.Equal(["flood", "past its deadline", "ran after its wait", "renewed", "replay", "restart", "retried"], sights.Keys);
+        Assert.Equal(
+            ["closed", "flood", "open", "past its deadline", "ran after its wait", "renewed", "replay", "restart", "retried"],
+            sights.Keys);
     }
 
     [Fact]

@@ -57,6 +57,9 @@ internal sealed class Machine
     /// <summary>The names in <c>signers</c>.</summary>
     public List<string> SignedNames { get; } = [];
 
+    /// <summary>The further names in <c>signers</c>, which are open.</summary>
+    public List<string> OpenNames { get; } = [];
+
     /// <summary>Its <c>signers</c> have the users' key, and not only that of somebody who signs nothing.</summary>
     public bool ListsSigner { get; set; } = true;
 

@@ -20,7 +20,10 @@ internal static class SimSigner
         List<string> entries = ["anna:" + Convert.ToBase64String(Key)];
         List<string> others = ["bert:" + Convert.ToBase64String(new byte[32])];
         List<string> ofCommands = machine.ListsRunSigner ? entries : others;
-        return new(machine.SignedNames.Select(name => KeyValuePair.Create(name, machine.ListsSigner ? entries : others)))
+        Dictionary<string, List<string>> names = [];
+        machine.SignedNames.ForEach(name => names[name] = machine.ListsSigner ? entries : others);
+        machine.OpenNames.ForEach(name => names[name] = [Signers.Unsigned]);
+        return new(names)
         {
             OfCommands = machine is { AllowsCommands: true, Store: not null } ? ofCommands.ConvertAll(Signer.Of) : [],
         };

@@ -73,6 +73,7 @@ internal sealed class SignedJobWorld
 
         ReplayAfterPowerFailure(sender);
         Forge();
+        new OpenNameRounds(_cluster, _jobs).Play();
     }
 
     // An agent that has forgotten a valid signature cannot tell a replay, and leaves it to the workers, as released.

@@ -54,6 +54,9 @@ internal sealed class SignedJobs(SimCluster cluster) : AgentObserver
         return sent!;
     }
 
+    public UserEvent SendUnsigned(Machine sender, ByteString name) =>
+        Send(sender, new UserEvent(0, name, BitConverter.GetBytes(++_count), coalesce: false));
+
     /// <summary>Sends a job, but first its signature with another payload.</summary>
     public UserEvent SendAfterForgery(Machine sender, TimeSpan limit)
     {
@@ -93,7 +96,8 @@ internal sealed class SignedJobs(SimCluster cluster) : AgentObserver
 
     /// <summary>Those of its replays count too.</summary>
     public int SuccessCountOf(UserEvent job) => cluster.Machines.SelectMany(static machine => machine.Runs)
-        .Count(run => run.HasSucceeded && run.Event.WireName == job.WireName);
+        .Count(run => run.HasSucceeded && run.Event.Name == job.Name
+            && run.Event.Payload.AsSpan().SequenceEqual(job.Payload));
 
     public static JobInfo? Find(Machine machine, UserEvent job) => machine.Agent!.Host.Serf.Jobs.Find(job.Id);
 

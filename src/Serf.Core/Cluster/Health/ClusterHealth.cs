@@ -134,6 +134,13 @@ internal sealed class ClusterHealth(NodeContext node, IMemberView members, Store
         return _offsets.Values.Select(offset => own + offset);
     }
 
+    /// <returns>The present time of another member; null if it has reported none.</returns>
+    public long? ClockOf(ByteString member, Instant now)
+    {
+        DropOffsetsAfterJump(now);
+        return _offsets.TryGetValue(member, out long offset) ? node.WallTime + offset : null;
+    }
+
     private static bool IsFar(long offset) => Math.Abs(offset) > SignatureGate.LeadMillisecondsMax;
 
     private static ReadOnlySpan<byte> EndOf(ReadOnlySpan<byte> error) =>

@@ -95,6 +95,9 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>It can read a hello with a summary of the waiting events.</summary>
     public bool KnowsWaitingSummaries => IsAtLeast(22);
 
+    /// <summary>It knows open names, and warns a sender whose event some nodes may refuse.</summary>
+    public bool KnowsOpenNames => IsAtLeast(23);
+
     /// <summary>It takes the orders of <c>serf once -forget</c>.</summary>
     public bool ForgetsJobs => IsAtLeast(22);
 

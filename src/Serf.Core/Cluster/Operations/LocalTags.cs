@@ -81,7 +81,7 @@ internal sealed class LocalTags
     // The summary only helps senders, so it never takes the room of the user's tags or of the release.
     private byte[] Encode(Tags tags)
     {
-        foreach (SignerSummary summary in (SignerSummary[])[_signers, _signers with { Hints = null }])
+        foreach (SignerSummary summary in (SignerSummary[])[_signers, _signers.WithoutHints()])
         {
             byte[] meta = EncodeWithRelease(summary.AddTo(tags));
             if (ProgramRelease.In(meta).IsKnown)

@@ -3,7 +3,7 @@ using System.Buffers;
 using System.Collections.Generic;
 using Serf.Primitives;
 using Entry = System.Collections.Generic.KeyValuePair<
-    string, System.Collections.Generic.List<Serf.Cluster.Signing.Signer>>;
+    string, System.Collections.Generic.List<Serf.Cluster.Signing.Signer>?>;
 
 namespace Serf.Cluster.Signing;
 
@@ -16,13 +16,16 @@ internal static class KeyHints
     // The text travels with every claim and state exchange about the node.
     private const int SizeMax = 256;
 
+    // Stands for the keys of an open name. Releases before 1.23 then take the whole text for unknown.
+    private const string Open = "-";
+
     /// <returns>Null if the text would be too long, or a name does not suit it.</returns>
     public static string? Write(List<Entry> entries)
     {
         string text = "";
-        foreach ((string name, List<Signer> signers) in entries)
+        foreach ((string name, List<Signer>? signers) in entries)
         {
-            SortedSet<string> hints = new(signers.ConvertAll(HintOf), StringComparer.Ordinal);
+            SortedSet<string> hints = new(signers?.ConvertAll(HintOf) ?? [Open], StringComparer.Ordinal);
             text += $";{name}={string.Concat(hints)}";
             if (text.Length > SizeMax || name.Contains(';') || name.AsSpan().ContainsAnyExceptInRange('!', '~'))
             {
@@ -49,6 +52,12 @@ internal static class KeyHints
         {
             int equals = entry.LastIndexOf('=');
             ReadOnlySpan<char> digits = entry.AsSpan(equals + 1);
+            if (equals >= 0 && digits is Open)
+            {
+                entries.Add(new Entry(entry[..equals], null));
+                continue;
+            }
+
             byte[] hints = new byte[digits.Length / 2];
             if (equals < 0 || hints.Length % Signature.HintSize != 0
                 || Convert.FromHexString(digits, hints, out _, out _) != OperationStatus.Done)

@@ -168,7 +168,8 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     {
         if (_signers.Of(job.Name) is not { } signers)
         {
-            return job;
+            // The name may have been opened since the job was refused.
+            return job.Admission is { Signer: null } ? WithoutAdmission(job) : job;
         }
 
         // The key may have been added since the refusal, or the clock may have caught up.
@@ -302,6 +303,13 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
 
     /// <inheritdoc cref="ISignatureFile.Save"/>
     public string? Save() => file?.Save();
+
+    private static UserEvent WithoutAdmission(UserEvent job)
+    {
+        UserEvent copy = job.At(job.LamportTime);
+        copy.Admission = null;
+        return copy;
+    }
 
     private static bool MayBeJob(UserEvent userEvent) =>
         userEvent is { Role: EventRole.Plain, Origin: { Class: EventClass.Job or EventClass.Waiting, FirstTime: 0 } };

@@ -13,9 +13,9 @@ namespace Serf.Cluster.Signing;
 /// down. The default stands for a node that has no signers, or does not say.
 /// </summary>
 /// <param name="Digest">Equal for nodes that list the same keys for the same names.</param>
-/// <param name="CoversAll">Every name needs a signature.</param>
+/// <param name="HasWidest">Every name needs a signature, unless the hints show it as open.</param>
 /// <param name="Hints">The text of <see cref="KeyHints"/>; null if the tag has no room for it.</param>
-internal readonly record struct SignerSummary(uint Digest, bool CoversAll, string? Hints = null)
+internal readonly record struct SignerSummary(uint Digest, bool HasWidest, string? Hints = null)
 {
     private const int DigitCount = 8;
 
@@ -26,8 +26,8 @@ internal readonly record struct SignerSummary(uint Digest, bool CoversAll, strin
     {
         ReadOnlySpan<byte> whole = tags[Key].Span;
         ReadOnlySpan<byte> value = whole.IndexOf((byte)';') is >= 0 and int end ? whole[..end] : whole;
-        bool coversAll = value.StartsWith("*"u8);
-        ReadOnlySpan<byte> digits = coversAll ? value[1..] : value;
+        bool hasWidest = value.StartsWith("*"u8);
+        ReadOnlySpan<byte> digits = hasWidest ? value[1..] : value;
         if (digits.Length != DigitCount
             || !uint.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out uint digest))
         {
@@ -37,7 +37,7 @@ internal readonly record struct SignerSummary(uint Digest, bool CoversAll, strin
         List<KeyValuePair<ByteString, ByteString>> entries = [.. tags.Entries];
         entries.RemoveAll(static entry => entry.Key.Equals(Key));
         tags = Tags.From(entries);
-        return new(digest, coversAll, whole.Length > value.Length ? ByteText.FromBytes(whole[value.Length..]) : null);
+        return new(digest, hasWidest, whole.Length > value.Length ? ByteText.FromBytes(whole[value.Length..]) : null);
     }
 
     /// <summary>The entries that may need a signature: all, if the node does not say. None contains a space.</summary>
@@ -48,10 +48,13 @@ internal readonly record struct SignerSummary(uint Digest, bool CoversAll, strin
             return [];
         }
 
-        return !CoversAll && KeyHints.EntriesIn(Hints) is { } entries
-            ? entries.ConvertAll(static entry => entry.Key)
+        return !HasWidest && KeyHints.EntriesIn(Hints) is { } entries
+            ? entries.FindAll(static entry => entry.Value is not null).ConvertAll(static entry => entry.Key)
             : [Signers.Widest];
     }
+
+    /// <summary>For tags that have no room for the hints.</summary>
+    public SignerSummary WithoutHints() => new(Digest, KeyHints.Read(Hints)?.CoversAll ?? HasWidest);
 
     /// <returns>The hints, or <c>*</c> if the node has signers and does not say which.</returns>
     public string TextForClients() => this == default ? "" : Hints ?? Signers.Widest;
@@ -63,7 +66,7 @@ internal readonly record struct SignerSummary(uint Digest, bool CoversAll, strin
             return tags;
         }
 
-        string value = (CoversAll ? "*" : "") + Digest.ToString("x8", CultureInfo.InvariantCulture) + Hints;
+        string value = (HasWidest ? "*" : "") + Digest.ToString("x8", CultureInfo.InvariantCulture) + Hints;
         List<KeyValuePair<ByteString, ByteString>> entries =
             [.. tags.Entries, new(ByteString.Copy(Key), ByteString.FromText(value))];
         return Tags.From(entries);

@@ -82,26 +82,37 @@ internal sealed class Signers
     /// <summary>The entry for all other names. In the list of another entry, it stands for its signers.</summary>
     public const string Widest = "*";
 
+    /// <summary>In the list of an entry, it opens the name, which then behaves as if it had no entry.</summary>
+    public const string Unsigned = "unsigned";
+
     public const string NotListed = "the key is not among the signers of this name";
 
-    private readonly Dictionary<ByteString, List<Signer>> _names = new(ByteString.Comparer);
+    // An open name has no list.
+    private readonly Dictionary<ByteString, List<Signer>?> _names = new(ByteString.Comparer);
 
     // Entries that end with a star, without it. The longest comes first.
-    private readonly List<(ByteString Prefix, List<Signer> Signers)> _prefixes = [];
+    private readonly List<(ByteString Prefix, List<Signer>? Signers)> _prefixes = [];
+
+    // Most members have equal signers, and a sender asks about them for each event.
+    private ReadHints? _lastRead;
 
     /// <param name="entries">Names, with texts for <see cref="Signer.Parse(string, out string)"/>.</param>
     public Signers(IEnumerable<KeyValuePair<string, List<string>>> entries)
     {
-        List<KeyValuePair<string, List<Signer>>> parsed = Expand(entries)
-            .ConvertAll(static entry => KeyValuePair.Create(entry.Key, entry.Value.ConvertAll(Signer.Of)));
+        List<KeyValuePair<string, List<Signer>?>> parsed = Expand(entries)
+            .ConvertAll(static entry =>
+                KeyValuePair.Create(entry.Key, IsOpen(entry.Value) ? null : entry.Value.ConvertAll(Signer.Of)));
         AddAll(parsed);
         using ByteBuffer table = new();
-        foreach ((string name, List<Signer> signers) in parsed)
+        foreach ((string name, List<Signer>? signers) in parsed)
         {
             WriteEntry(name, signers, table);
         }
 
-        Summary = IsEmpty ? default : new((uint)XxHash3.HashToUInt64(table.Written), CoversAll, KeyHints.Write(parsed));
+        // Without the hints, nobody could tell the open names from the others.
+        string? hints = KeyHints.Write(parsed);
+        bool hasWidest = hints is null ? CoversAll : HasWidest;
+        Summary = IsEmpty ? default : new((uint)XxHash3.HashToUInt64(table.Written), hasWidest, hints);
     }
 
     private Signers()
@@ -116,20 +127,36 @@ internal sealed class Signers
     /// </summary>
     public List<Signer> OfCommands { get; init; } = [];
 
-    public bool IsEmpty => _names.Count + _prefixes.Count == 0;
+    /// <summary>No name needs a signature.</summary>
+    public bool IsEmpty { get; private set; } = true;
 
-    /// <summary>There is an entry <c>*</c>.</summary>
-    public bool CoversAll => _prefixes is [.., { Prefix.IsEmpty: true }];
+    /// <summary>The entries that are open, in order.</summary>
+    public List<string> OpenNames { get; } = [];
+
+    /// <summary>The entry <c>*</c> protects the names that have no other.</summary>
+    public bool HasWidest => _prefixes is [.., { Prefix.IsEmpty: true, Signers: not null }];
+
+    /// <summary>Every name needs a signature.</summary>
+    public bool CoversAll => HasWidest && OpenNames.Count == 0;
 
     public SignerSummary Summary { get; }
 
     /// <summary>What another node has announced in its <see cref="KeyHints"/>.</summary>
-    public static Signers OfMember(List<KeyValuePair<string, List<Signer>>> entries)
+    public static Signers OfMember(List<KeyValuePair<string, List<Signer>?>> entries)
     {
         Signers signers = new();
         signers.AddAll(entries);
         return signers;
     }
+
+    public static bool IsOpen(List<string> list) => list.Contains(Unsigned);
+
+    /// <summary>Whether the text can name an entry.</summary>
+    public static bool IsName(string text) => text.Length > 0 && !text.AsSpan(..^1).Contains('*');
+
+    /// <summary>Whether an entry is the name itself, or one of its prefixes.</summary>
+    public static bool Matches(string entry, string name) =>
+        entry.EndsWith('*') ? name.StartsWith(entry[..^1], StringComparison.Ordinal) : name == entry;
 
     /// <summary>Replaces <see cref="Widest"/> in the lists, and orders the entries by name.</summary>
     public static List<KeyValuePair<string, List<string>>> Expand(
@@ -142,6 +169,33 @@ internal sealed class Signers
             ? new(entry.Key, [.. entry.Value.Where(static text => text != Widest).Union(widest)])
             : entry);
     }
+
+    /// <summary>What a node with these signers knows of a member's.</summary>
+    /// <returns>Null if the member's tag does not tell.</returns>
+    public Signers? KnownOf(SignerSummary member)
+    {
+        if (member.Digest == Summary.Digest)
+        {
+            return this;
+        }
+
+        if (member.Hints is null)
+        {
+            return null;
+        }
+
+        ReadHints? read = _lastRead;
+        if (read is null || read.Text != member.Hints)
+        {
+            _lastRead = read = new(member.Hints, KeyHints.Read(member.Hints));
+        }
+
+        return read.Signers;
+    }
+
+    /// <summary>Whether a node with these signers knows that a member needs a signature for the name.</summary>
+    public bool IsProtectedOn(SignerSummary member, ByteString name) =>
+        KnownOf(member) is { } signers ? signers.Of(name) is not null : member.HasWidest;
 
     /// <summary>Tells what a node with these signers would say of a key. It does not verify the signature.</summary>
     /// <returns>Null if the name needs no signature, or the key is listed for it.</returns>
@@ -175,7 +229,7 @@ internal sealed class Signers
             return [];
         }
 
-        foreach ((ByteString prefix, List<Signer> listed) in _prefixes)
+        foreach ((ByteString prefix, List<Signer>? listed) in _prefixes)
         {
             if (name.Span.StartsWith(prefix.Span))
             {
@@ -186,10 +240,19 @@ internal sealed class Signers
         return null;
     }
 
-    private void AddAll(List<KeyValuePair<string, List<Signer>>> entries)
+    private void AddAll(List<KeyValuePair<string, List<Signer>?>> entries)
     {
-        foreach ((string name, List<Signer> signers) in entries)
+        foreach ((string name, List<Signer>? signers) in entries)
         {
+            if (signers is null)
+            {
+                OpenNames.Add(name);
+            }
+            else
+            {
+                IsEmpty = false;
+            }
+
             if (name.EndsWith('*'))
             {
                 _prefixes.Add((ByteString.FromText(name[..^1]), signers));
@@ -204,14 +267,16 @@ internal sealed class Signers
     }
 
     // Nodes may have the keys in another order, or for people of other names.
-    private static void WriteEntry(string name, List<Signer> signers, ByteBuffer output)
+    private static void WriteEntry(string name, List<Signer>? signers, ByteBuffer output)
     {
-        SortedSet<ByteString> keys = [.. signers.ConvertAll(static signer => signer.Key)];
+        SortedSet<ByteString> keys = [.. signers?.ConvertAll(static signer => signer.Key) ?? []];
         Varint.WriteText(ByteText.ToBytes(name), output);
-        Varint.Write((ulong)keys.Count, output);
+        Varint.Write(signers is null ? ulong.MaxValue : (ulong)keys.Count, output);
         foreach (ByteString key in keys)
         {
             output.Write(key.Span);
         }
     }
+
+    private sealed record ReadHints(string Text, Signers? Signers);
 }

@@ -53,6 +53,8 @@ internal sealed class JobAttempts(
 
     public List<Job> Held { get; } = [];
 
+    public UnsignedJobs Unsigned { get; } = new(node, peers);
+
     private uint Self => peers.Self.Hash;
 
     public JobConsumer ConsumerOf(IJobHandler handler)
@@ -190,7 +192,8 @@ internal sealed class JobAttempts(
                 continue;
             }
 
-            if (job.Event.Target?.Selects(peer.Member.Name, peer.Member.Tags) == false)
+            if (job.Event.Target?.Selects(peer.Member.Name, peer.Member.Tags) == false
+                || Unsigned.IsKeptFrom(peer, job))
             {
                 continue;
             }

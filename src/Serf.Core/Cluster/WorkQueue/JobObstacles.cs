@@ -104,7 +104,7 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
             return FailureText.Refusal(FailureText.UnsignedRetry);
         }
 
-        Signers? signers = SignersOf(worker);
+        Signers? signers = OwnSigners.KnownOf(worker.Signers);
         if ((signers?.RejectionOfKey(job.Event.Name, retry) ?? WrongClock.Of(retry, [node.WallTime])) is { } ofRetry)
         {
             return FailureText.Refusal(ofRetry);
@@ -138,10 +138,7 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
     }
 
     private bool NeedsSignature(ClusterMember worker, Job job) =>
-        SignersOf(worker) is { } signers ? signers.Of(job.Event.Name) is not null : worker.Info.Signers.CoversAll;
-
-    private Signers? SignersOf(ClusterMember worker) =>
-        worker.Info.Signers.Digest == OwnSigners.Summary.Digest ? OwnSigners : KeyHints.Read(worker.Info.Signers.Hints);
+        OwnSigners.IsProtectedOn(worker.Signers, job.Event.Name);
 
     private bool IsWorker(Job job) =>
         job.Queue.HasOwnHandler && job.Event.Target?.Selects(node.Name, node.Tags) != false;

@@ -7,7 +7,7 @@ namespace Serf.Cluster.WorkQueue;
 /// <summary>Answers the requests of members, and of this node itself, about who may run a job.</summary>
 internal sealed class LeaseResponder(
     QueuePeers peers, JobTable table, LeaseGrantor grantor, JobCollisionResolver collisions,
-    LeaseRequester leaseRequester)
+    LeaseRequester leaseRequester, UnsignedJobs unsigned)
 {
     // More than a hundred workers hold at once.
     private const int ScanCountMax = 8192;
@@ -36,7 +36,8 @@ internal sealed class LeaseResponder(
             {
                 state = LeaseStatus.Done;
             }
-            else if (job is { Holder: not null } || collisions.Holds(id))
+            else if (job is { Holder: not null } || collisions.Holds(id)
+                || (job is not null && unsigned.IsKeptFrom(requester, job)))
             {
                 state = LeaseStatus.Taken;
             }
@@ -144,7 +145,7 @@ internal sealed class LeaseResponder(
             return false;
         }
 
-        if (grantor.IsGiven(job.Id) || collisions.Holds(job.Id))
+        if (grantor.IsGiven(job.Id) || collisions.Holds(job.Id) || unsigned.IsKeptFrom(requester, job))
         {
             return false;
         }

@@ -279,6 +279,11 @@ internal sealed class WorkerRegistry(
         return hello is null || hello.Handles(hash);
     }
 
+    /// <summary>Whether the member is known to have a <c>one:</c> handler for the name.</summary>
+    public bool IsWorker(ByteString member, ByteString name) => member == Node.Name
+        ? table.Find(name) is { HasOwnHandler: true }
+        : members.Find(member.Span) is { } found && peers.Existing(found)?.Hello?.Find(name) is not null;
+
     /// <summary>Whether this node has a <c>user:NAME</c> handler for exactly this name.</summary>
     public bool HandlesByName(JobQueue queue) => _named.Contains(queue.Hash);
 

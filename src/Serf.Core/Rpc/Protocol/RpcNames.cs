@@ -44,6 +44,10 @@ internal static class RpcNames
     public const string ChainBroken = "event queue is full: the previous event was refused";
     public const string RefusedByAll = "every node would refuse it: ";
 
+    /// <summary>The way to send without a key. It follows the advice to sign.</summary>
+    public const string OpenNameAdvice = "Or let any member send this name, with 'serf init -allow-unsigned=NAME' on "
+        + "each server. See recipes.md#send-from-a-server in the manual";
+
     /// <summary>The prefix of the reason why an agent has not joined.</summary>
     public const string NotJoined = "the agent has not joined its cluster yet: ";
 

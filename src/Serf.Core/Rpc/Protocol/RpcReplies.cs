@@ -292,9 +292,17 @@ internal record struct RotateKeysReply(IReadOnlyList<ByteString> Lines) : IRecor
 }
 
 /// <summary>Reply to <c>publish</c>: the ID of the event, or nothing if it was refused.</summary>
-internal record struct PublishReply(string Id) : IRecord
+/// <param name="Warning">Null unless the request was checked, and some nodes may refuse the event.</param>
+internal record struct PublishReply(string Id, string? Warning = null) : IRecord
 {
-    void IRecord.Visit<TFields>(ref TFields fields) => Id = fields.Text(0, "ID"u8, Id);
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Id = fields.Text(0, "ID"u8, Id);
+        if (fields.Includes(Warning is not null))
+        {
+            Warning = fields.Text(1, "Warning"u8, Warning ?? "") is { Length: > 0 } text ? text : null;
+        }
+    }
 }
 
 /// <summary>Reply to <c>handlers</c>: the event handlers in the order of the configuration.</summary>

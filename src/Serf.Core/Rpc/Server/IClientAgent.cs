@@ -102,7 +102,10 @@ internal interface IClientAgent
     IReadOnlyList<KeyValuePair<string, List<string>>> ProtectedNames => [];
 
     /// <inheritdoc cref="SerfNode.RefusalByAll"/>
-    string? RefusalByAll(ByteString wireName, EventTarget? target) => null;
+    string? RefusalByAll(ByteString wireName, EventTarget? target, bool isQuery = false) => null;
+
+    /// <inheritdoc cref="SerfNode.RefusalBySome"/>
+    string? RefusalBySome(ByteString wireName, EventTarget? target) => null;
 
     /// <summary>Null if the agent has no event store.</summary>
     IJobClients? JobClients => null;

@@ -149,8 +149,8 @@ internal sealed partial class RpcSession
 
     private bool WouldOvertake(in EventRequest request) => _wasEventTooMany &= request.IsChained;
 
-    private string? RefusalByAll(ByteString wireName, EventTarget? target) =>
-        _agent.RefusalByAll(wireName, target) is { } reason ? RpcNames.RefusedByAll + reason : null;
+    private string? RefusalByAll(ByteString wireName, EventTarget? target, bool isQuery = false) =>
+        _agent.RefusalByAll(wireName, target, isQuery) is { } reason ? RpcNames.RefusedByAll + reason : null;
 
     /// <returns>Null, or why the event must not be sent.</returns>
     private string? RefusalOf(in EventRequest request)
@@ -209,11 +209,12 @@ internal sealed partial class RpcSession
         }
 
         ulong sequence = _header.Sequence;
+        string? warning = request.IsChecked ? _agent.RefusalBySome(request.Name, request.Target) : null;
         HoldFiles(request.Target);
         _agent.Publish(request, (id, rejection) =>
         {
             _wasEventTooMany |= rejection?.Kind == EventRejectionKind.Overload;
-            Send(rejection?.Text, sequence, new PublishReply(rejection is null ? id.ToString() : ""));
+            Send(rejection?.Text, sequence, new PublishReply(rejection is null ? id.ToString() : "", warning));
         });
     }
 

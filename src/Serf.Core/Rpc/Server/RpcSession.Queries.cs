@@ -47,7 +47,7 @@ internal sealed partial class RpcSession
             return;
         }
 
-        if (request.IsChecked && RefusalByAll(request.Name, request.Target) is { } refusal)
+        if (request.IsChecked && RefusalByAll(request.Name, request.Target, isQuery: true) is { } refusal)
         {
             Reply(refusal);
             return;

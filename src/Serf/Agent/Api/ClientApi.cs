@@ -90,11 +90,14 @@ internal sealed class ClientApi(
     IReadOnlyList<Section> IClientAgent.Stats() => stats.Sections();
 
     // Until the node has joined, it does not know who gets the event.
-    string? IClientAgent.RefusalByAll(ByteString wireName, EventTarget? target) =>
-        _node.RefusalByAll(wireName, target, countsThisNode: true, MonotonicClock.Now) is { } refusal
+    string? IClientAgent.RefusalByAll(ByteString wireName, EventTarget? target, bool isQuery) =>
+        _node.RefusalByAll(wireName, target, countsThisNode: true, MonotonicClock.Now, isQuery) is { } refusal
         && router.Joins.NotReadyReason is null
             ? refusal
             : null;
+
+    string? IClientAgent.RefusalBySome(ByteString wireName, EventTarget? target) =>
+        _node.RefusalBySome(wireName, target, MonotonicClock.Now);
 
     void IClientAgent.Reload(Action<ReloadReply, Instant> onCompleted) =>
         reloads.Add(onCompleted, MonotonicClock.Now);

@@ -143,6 +143,11 @@ internal sealed record AgentOptions
         listings.AddRange(SignerListing.In(config));
         config.Merge(given);
         MisplacedTokens.Refuse(config);
+        if (RootReview.IsRoot(arguments.ConfigPaths))
+        {
+            RootReview.ThrowIfAllOpen(config);
+        }
+
         if (!config.Has(Settings.NodeName))
         {
             StartStep step = new("Error determining hostname: ");

@@ -6,6 +6,7 @@ using System.Linq;
 using Serf.Agent.Logging;
 using Serf.Agent.Signing;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Signing;
 using Serf.Hosts;
 using Serf.Linux.Interop;
 using Serf.Primitives;
@@ -351,7 +352,7 @@ internal sealed class SettingReview(AgentConfig config, bool isForVariables = fa
 
     private void ReviewSigners()
     {
-        if (config.Has(Settings.Signers) && SignatureFile.PathOf(config).Length == 0)
+        if (!config.Get(Settings.Signers).Values.All(Signers.IsOpen) && SignatureFile.PathOf(config).Length == 0)
         {
             Warn(
                 Settings.Signers,

@@ -314,7 +314,8 @@ internal static class Settings
     {
         Help = "Who may trigger the handlers for an event or query. Maps each event or query name to a "
             + "list of `PERSON:PUBLIC_KEY` strings. A name can end with the wildcard `*`. In a list, `*` stands for "
-            + "the signers of `*`. See [Signed events](security.md#signed-events).",
+            + "the signers of `*`, and `unsigned` lets any member send the name. "
+            + "See [Signed events](security.md#signed-events).",
         IsReloaded = true,
         WrongNames = ["signer", "signing_keys", "allowed_signers"],
     };

@@ -19,7 +19,7 @@ internal sealed class SignersSetting(string key, string topic)
         {
             List<string> signers = entries[entry.Name] = [];
             string place = $"'{Key}[{entry.Name}]'";
-            if (entry.Name.Length == 0 || entry.Name[..^1].Contains('*', StringComparison.Ordinal))
+            if (!Signers.IsName(entry.Name))
             {
                 decoding.AddError($"{place}: expected a name, which may end with *", entry.Line);
             }
@@ -34,7 +34,7 @@ internal sealed class SignersSetting(string key, string topic)
             foreach (JsonValue item in entry.Items)
             {
                 string text = item.Kind == JsonKind.Text ? item.Text : "";
-                if (Signer.Parse(text, out string error) is not null
+                if (Signer.Parse(text, out string error) is not null || text == Signers.Unsigned
                     || (text == Signers.Widest && entry.Name != Signers.Widest))
                 {
                     signers.Add(item.Text);

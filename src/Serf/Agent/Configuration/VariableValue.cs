@@ -139,7 +139,8 @@ internal sealed class VariableValue(Setting setting, Action<string> warn)
         return setting switch
         {
             MapSetting => IsPair(word),
-            SignersSetting => word.Split('=', 2) is [_, string signer] && Signer.Parse(signer, out _) is not null,
+            SignersSetting => word.Split('=', 2) is [_, string signer]
+                && (signer == Signers.Unsigned || Signer.Parse(signer, out _) is not null),
             _ when HasSigners => Signer.Parse(word, out _) is not null,
             _ => word is not ['#', ..],
         };

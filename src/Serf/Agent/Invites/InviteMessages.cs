@@ -141,8 +141,11 @@ internal sealed record AdmissionResponse(string Refusal)
     /// <summary>Empty if the inviter has none.</summary>
     public ByteString ClusterId { get; set; }
 
-    /// <summary>It is sent last, unless it is empty.</summary>
+    /// <summary>It is left out if it is empty, and nothing follows.</summary>
     public RemovedSigners Removed { get; set; } = new();
+
+    /// <summary>They are sent last, if there are any.</summary>
+    public InheritedNames Names { get; set; } = InheritedNames.None;
 
     /// <param name="nonce">The nonce of the request.</param>
     /// <returns>Null if the content is damaged, or belongs to another request.</returns>
@@ -171,6 +174,10 @@ internal sealed record AdmissionResponse(string Refusal)
             response.KnowsName = reader.Number() == 1;
             response.ClusterId = ByteString.Copy(reader.Text());
             response.Removed = reader.Rest.IsEmpty ? new() : RemovedSigners.Read(ref reader);
+            if (!reader.Rest.IsEmpty)
+            {
+                response.Names = new(ReadTexts(ref reader), ReadTexts(ref reader));
+            }
         }
 
         foreach (ByteString text in signers)
@@ -184,7 +191,7 @@ internal sealed record AdmissionResponse(string Refusal)
         bool isUsable = response.Refusal.Length > 0
             || (response.Keys.Count > 0 && response.Keys.TrueForAll(static key => Keyring.IsKeySize(key.Length))
                 && ByteText.ToBytes(response.ClusterLabel).Length <= Label.SizeMax
-                && response.ClusterId.Length is 0 or ClusterFile.IdSize
+                && response.ClusterId.Length is 0 or ClusterFile.IdSize && response.Names.IsValid
                 && response.Members.TrueForAll(static member => InviteToken.IsAddress(member.ToString())));
         return isForRequest && isUsable && !reader.IsDamaged ? response : null;
     }
@@ -224,9 +231,15 @@ internal sealed record AdmissionResponse(string Refusal)
             {
                 Varint.Write(knowsName ? 1u : 0, output);
                 Varint.WriteText(ClusterId.Span, output);
-                if (!Removed.IsEmpty)
+                if (!Removed.IsEmpty || Names.Open.Count > 0)
                 {
                     Removed.Write(output);
+                }
+
+                if (Names.Open.Count > 0)
+                {
+                    WriteList(Names.Open.ConvertAll(ByteString.FromText), output);
+                    WriteList(Names.Exceptions.ConvertAll(ByteString.FromText), output);
                 }
             }
         }
@@ -239,6 +252,9 @@ internal sealed record AdmissionResponse(string Refusal)
         Varint.Write((ulong)items.Count, output);
         items.ForEach(item => Varint.WriteText(item.Span, output));
     }
+
+    private static List<string> ReadTexts(ref VarintReader reader) =>
+        ReadList(ref reader).ConvertAll(static text => ByteText.FromBytes(text.Span));
 
     private static List<ByteString> ReadList(ref VarintReader reader)
     {

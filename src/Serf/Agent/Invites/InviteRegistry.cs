@@ -305,6 +305,7 @@ internal sealed class InviteRegistry(
             KnowsName = router.Node.MembersOfCluster(MonotonicClock.Now).Exists(member => member.Name == name),
             ClusterId = ClusterId,
             Removed = signers().Removed,
+            Names = InheritedNames.Of(signers().Names),
         };
     }
 

@@ -49,7 +49,7 @@ internal sealed class ProtectedNamesFile(AgentConfig config, ILog log)
     /// <summary>Waits for the disk. Without protected names there is no file.</summary>
     public void Save(AgentOptions options)
     {
-        List<string> names = [.. options.Get(Settings.Signers).Keys];
+        List<string> names = SignerReview.ProtectedNamesOf(options);
         using JsonWriter json = new();
         byte[] content = ByteText.ToBytes($"{Header}{json.Texts(names)}\n");
         foreach (string path in Paths())

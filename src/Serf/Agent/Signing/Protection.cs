@@ -17,7 +17,7 @@ internal sealed class Protection
         SortedDictionary<string, List<string>> names = new(StringComparer.Ordinal);
         foreach ((string name, List<string> texts) in options.Get(Settings.Signers))
         {
-            names[name] = texts.Contains(Signers.Widest) ? [Signers.Widest] : [];
+            names[name] = texts.FindAll(static text => text is Signers.Widest or Signers.Unsigned);
         }
 
         HashSet<(string, string)> seen = [];
@@ -29,7 +29,9 @@ internal sealed class Protection
             }
         }
 
-        Names = Signers.Expand(names);
+        // The keys of an open name have no effect.
+        Names = Signers.Expand(names)
+            .ConvertAll(static entry => Signers.IsOpen(entry.Value) ? new(entry.Key, [Signers.Unsigned]) : entry);
         Section = AgentOptions.ToTags(
             Names.ConvertAll(static entry => KeyValuePair.Create(entry.Key, TextOf(entry.Value))));
         SortedDictionary<string, string> people = new(StringComparer.Ordinal);

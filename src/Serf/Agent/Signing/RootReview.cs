@@ -3,7 +3,9 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Agent.Configuration;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Signing;
 using Serf.Linux.Interop;
+using Serf.Primitives;
 using Serf.Primitives.Text;
 
 namespace Serf.Agent.Signing;
@@ -15,10 +17,25 @@ internal static class RootReview
     public const string FileName = "00-root.json";
 
     /// <param name="paths">The files and directories of the configuration.</param>
+    public static bool IsRoot(IReadOnlyList<string> paths) =>
+        paths.Any(static path => Libc.TryStat($"{path}/{FileName}", out _));
+
+    /// <summary>For a node that runs as root, or is about to.</summary>
+    /// <exception cref="SerfException">The entry <c>*</c> is open.</exception>
+    public static void ThrowIfAllOpen(AgentConfig config)
+    {
+        if (config.Get(Settings.Signers).TryGetValue(Signers.Widest, out List<string>? list) && Signers.IsOpen(list))
+        {
+            throw new SerfException("with -root, \"*\" cannot allow unsigned events, because any member could start "
+                + "every handler as root. Open single names, or a prefix such as \"myapp.*\"");
+        }
+    }
+
+    /// <param name="paths">The files and directories of the configuration.</param>
     public static List<AgentWarning> Of(AgentOptions options, IReadOnlyList<string> paths)
     {
         List<AgentWarning> warnings = [];
-        if (!paths.Any(static path => Libc.TryStat($"{path}/{FileName}", out _)))
+        if (!IsRoot(paths))
         {
             return warnings;
         }
@@ -27,7 +44,7 @@ internal static class RootReview
         {
             foreach (string specification in options.Get(setting))
             {
-                if (HandlerRule.Parse(specification).Any(static rule =>
+                if (HandlerRule.Parse(specification, setting == Settings.EventWorkers).Any(static rule =>
                     rule.Filter.Type == "*" || rule.Filter.Type.StartsWith("member-", StringComparison.Ordinal)))
                 {
                     warnings.Add(new(

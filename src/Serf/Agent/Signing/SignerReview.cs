@@ -20,12 +20,16 @@ internal sealed class SignerReview(AgentOptions options)
     /// <param name="previous">The configuration that a reload replaces; null if this is no reload.</param>
     /// <returns>Warnings without a prefix. Those about lost protection come first.</returns>
     public static List<string> Of(AgentOptions options, AgentOptions? previous = null) =>
-        Of(options, previous is null ? [] : [.. previous.Get(Settings.Signers).Keys], previous);
+        Of(options, previous is null ? [] : ProtectedNamesOf(previous), previous);
 
     /// <param name="lastNames">The names that were protected when the agent last ran.</param>
     /// <returns>As <see cref="Of(AgentOptions, AgentOptions?)"/>.</returns>
     public static List<string> OfStart(AgentOptions options, IEnumerable<string> lastNames) =>
         Of(options, lastNames, previous: null);
+
+    /// <summary>The entries that are not open.</summary>
+    public static List<string> ProtectedNamesOf(AgentOptions options) =>
+        [.. options.Get(Settings.Signers).Keys.Except(options.Signers.OpenNames)];
 
     private static List<string> Of(AgentOptions options, IEnumerable<string> names, AgentOptions? previous)
     {
@@ -50,12 +54,17 @@ internal sealed class SignerReview(AgentOptions options)
     {
         foreach (string name in previous)
         {
+            string shown = GoText.Quote(name);
+            if (_signers.OpenNames.Contains(name))
+            {
+                _warnings.Add($"{shown} was opened in signers: its handlers now run without a signature");
+            }
+
             if (options.Get(Settings.Signers).ContainsKey(name))
             {
                 continue;
             }
 
-            string shown = GoText.Quote(name);
             _warnings.Add(_signers.Of(ByteString.FromText(name)) is null
                 ? $"{shown} was removed from signers: its handlers now run without a signature"
                 : $"{shown} was removed from signers: a wider entry now decides who may sign it");
@@ -130,7 +139,7 @@ internal sealed class SignerReview(AgentOptions options)
 
     private void ReviewHandlers()
     {
-        if (_signers.IsEmpty || _signers.CoversAll)
+        if (_signers.IsEmpty || _signers.HasWidest)
         {
             return;
         }
@@ -139,9 +148,10 @@ internal sealed class SignerReview(AgentOptions options)
         {
             foreach (string specification in options.Get(setting))
             {
-                if (HandlerRule.Parse(specification).Any(rule =>
+                if (HandlerRule.Parse(specification, setting == Settings.EventWorkers).Any(rule =>
                     !rule.Filter.Type.StartsWith("member-", StringComparison.Ordinal)
-                    && _signers.Of(rule.Filter.Name) is null))
+                    && _signers.Of(rule.Filter.Name) is null
+                    && !_signers.OpenNames.Exists(open => Signers.Matches(open, rule.Filter.Name.ToString()))))
                 {
                     _warnings.Add(
                         $"The event handler {GoText.Quote(specification)} accepts unsigned events: "

@@ -295,12 +295,14 @@ internal sealed class RpcClient(IConnection connection, TimeSpan responseTimeout
     }
 
     /// <returns>The ID of the event.</returns>
-    public string Publish(EventRequest request)
+    public string Publish(EventRequest request) => PublishWithReply(request).Id;
+
+    public PublishReply PublishWithReply(EventRequest request)
     {
         RpcResponse response = request.Target is { } target
             ? Call(RpcCommands.PublishTo, Targeted(request, target))
             : Call(RpcCommands.Publish, request);
-        return Read<PublishReply>(response).Id;
+        return Read<PublishReply>(response);
     }
 
     /// <summary>Writes an event, which <see cref="AwaitReply"/> sends together with the others.</summary>

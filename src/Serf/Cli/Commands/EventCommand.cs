@@ -390,7 +390,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             Health = _health.Wait,
             IsJob = () => IsQueue(client, request.Name),
         };
-        _sign.WarnIfNoKeyAtHand(context, client, request.Name);
+        _sign.WarnIfNoKeyAtHand(context, client, request);
         return dryRun.Print(selection, rollout);
     }
 
@@ -442,7 +442,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         members = isRetry ? [] : members.FindAll(selection.Matches);
         selection.WarnOfPartialMatches(members);
         selection.MentionLeft(members);
-        follow.Id = isRetry ? follow.Id : _sign.Publish(client, Request(target) with { IsAwaited = true });
+        follow.Id = isRetry ? follow.Id : _sign.Publish(client, Request(target) with { IsAwaited = true }).Id;
         Failure = isRetry ? Failure : "Error waiting for event: ";
         ResultPrinter printer = new(context, isJson, isRetry, expectation ?? Expectation.All)
         {
@@ -548,7 +548,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     private string? Send(CliContext context, EventRequest request, bool wantsId)
     {
         RpcClient client = SharedClient(context, "Error sending event: ");
-        if (!wantsId && request.Target is null)
+        if (!wantsId && request.Target is null && !_sign.DependsOnClocks(client, request.Name))
         {
             _sign.Send(client, request);
             _sign.WarnOfRefusals(context, client, request);
@@ -557,14 +557,15 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         try
         {
-            string id = VisibleText.Of(_sign.Publish(client, request));
+            PublishReply reply = _sign.Publish(client, request);
+            _sign.WarnOfClock(context, reply);
             if (request.Target is { Filters.Count: > 0 } target && MemberHints.MembersOrNull(client) is { } members)
             {
                 new ClusterSelection(context, client, target).WarnOfPartialMatches(members);
             }
 
             _sign.WarnOfRefusals(context, client, request);
-            return id;
+            return VisibleText.Of(reply.Id);
         }
         catch (RpcClientException exception)
             when (exception.Message == RpcNames.UnsupportedCommand && request.Target is null)

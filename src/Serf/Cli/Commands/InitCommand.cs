@@ -50,6 +50,9 @@ internal sealed class InitCommand(FlagSet flags) : Command(flags)
           Add and remove people on all servers that run as root:
             $ serf deploy -file=team team v1 -- serf init -only-signers=team
 
+          Let servers and applications send one name without a key:
+            $ serf run -- serf init -allow-unsigned=queue
+
           Shut out a stolen server, by running this for each of the others:
             $ ssh web1 sudo serf init -only-key=- < new.key
 

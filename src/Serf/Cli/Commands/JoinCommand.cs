@@ -40,8 +40,8 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
         {{SetupFlags.Help}}
           -ephemeral                This node is short-lived, like a CI runner: once it
                                     stops, nobody waits for it. Default: false.
-          -no-signers               Do not take over who may use "serf run" from the
-                                    inviting node. Default: false.
+          -no-signers               Do not take over who may use "serf run", nor the
+                                    open names, from the inviting node. Default: false.
           -timeout=TIME             How long to try the inviting node. Default: 1m.
           -replay                   Also deliver recent user events from before the
                                     join. Default: false.

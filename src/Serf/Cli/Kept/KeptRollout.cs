@@ -279,7 +279,7 @@ internal sealed class KeptRollout : IProgressReporter
         EventRequest request = new(Planner.Name, step.Payload, Coalesce: false) { Target = step.Target };
         try
         {
-            step.Id = EventBatches.IdIn(_sign.Publish(_client, request));
+            step.Id = EventBatches.IdIn(_sign.Publish(_client, request).Id);
         }
         catch (RpcClientException exception)
             when (step.Target is { IsDeploy: true, Keep.Step: KeepStep.Attempt }

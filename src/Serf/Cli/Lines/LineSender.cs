@@ -34,6 +34,7 @@ internal sealed class LineSender(
     // The lines that are read and not confirmed, in order. Unless the agent is full, the open ones come first.
     private readonly List<Line> _lines = [];
     private int _openCount;
+    private bool? _dependsOnClocks;
 
     // Grows with each confirmation. An error that every line would get is then reported for one.
     private int _window = 1;
@@ -179,6 +180,8 @@ internal sealed class LineSender(
         return _lines.Count > _openCount;
     }
 
+    private bool WantsId => Waiter is not null || (_dependsOnClocks ??= sign.DependsOnClocks(client, template.Name));
+
     private void Enqueue(Line line)
     {
         try
@@ -186,7 +189,7 @@ internal sealed class LineSender(
             EventRequest request = template with { Payload = line.Payload, IsChained = _openCount > 0 };
             bool signs = line.SizeError is null;
             line.MayLoseSignature = signs && sign.IsUnasked && line.Payload.Length > _signedSizeMax;
-            line.Sequence = client.Enqueue(signs ? sign.Sign(request) : request, wantsId: Waiter is not null);
+            line.Sequence = client.Enqueue(signs ? sign.Sign(request) : request, WantsId);
             _openCount++;
             Pacer?.CountEvent();
         }
@@ -213,7 +216,13 @@ internal sealed class LineSender(
             case RpcErrorKind.None:
                 Confirm(line, index);
                 _lines.RemoveAt(index);
-                Waiter?.Add(line.Number, RpcClient.Read<PublishReply>(reply).Id);
+                if (WantsId)
+                {
+                    PublishReply sent = RpcClient.Read<PublishReply>(reply);
+                    sign.WarnOfClock(context, sent);
+                    Waiter?.Add(line.Number, sent.Id);
+                }
+
                 break;
             case RpcErrorKind.TooLarge when line.MayLoseSignature:
                 line.SizeError = reply.Error;

@@ -254,7 +254,7 @@ internal sealed class EventBatches(
         _command = Commands?.Send(sent, members);
         if (_command is not { } command)
         {
-            return sign.Publish(client, sent with { IsAwaited = true });
+            return sign.Publish(client, sent with { IsAwaited = true }).Id;
         }
 
         DateTime end = DateTime.UtcNow.AddTicks(follow.UnknownTimeout / TimeSpan.NanosecondsPerTick);

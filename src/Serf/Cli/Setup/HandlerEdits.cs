@@ -10,9 +10,12 @@ using Serf.Primitives.Text;
 namespace Serf.Cli.Setup;
 
 /// <summary><c>-add-handler</c> and <c>-remove-handler</c>, which leave the other handlers alone.</summary>
+/// <param name="setting">That of scripts, or that of persistent handlers, whose flags end with <c>-worker</c>.</param>
 /// <param name="removed">Whole handlers, or the part before their <c>=</c>.</param>
-internal sealed class HandlerEdits(List<string> added, List<string> removed)
+internal sealed class HandlerEdits(ListSetting setting, List<string> added, List<string> removed)
 {
+    private string Word => setting == Settings.EventWorkers ? "worker" : "handler";
+
     /// <summary>Removes first, so that one command can replace a handler.</summary>
     /// <param name="own">The settings of the setup's file.</param>
     /// <param name="others">Those of the operator's files.</param>
@@ -28,37 +31,37 @@ internal sealed class HandlerEdits(List<string> added, List<string> removed)
 
         if (added.Find(IsOnlyFilter) is { } filter)
         {
-            throw new SerfException($"-add-handler: {GoText.Quote(filter)} has no command. Write it as "
+            throw new SerfException($"-add-{Word}: {GoText.Quote(filter)} has no command. Write it as "
                 + $"{GoText.Quote(filter + "=COMMAND")}. Nothing was changed");
         }
 
-        List<string> handlers = [.. own.Get(Settings.EventHandlers)];
-        IReadOnlyList<string> foreign = others.Get(Settings.EventHandlers);
+        List<string> handlers = [.. own.Get(setting)];
+        IReadOnlyList<string> foreign = others.Get(setting);
         foreach (string name in removed)
         {
             if (foreign.FirstOrDefault(handler => IsNamed(handler, name)) is { } found)
             {
-                throw new SerfException($"-remove-handler: {GoText.Quote(found)} is in a file of yours"
-                    + $"{others.PlaceOf(Settings.EventHandlers, found)}. Remove it there, and run 'serf reload'. "
+                throw new SerfException($"-remove-{Word}: {GoText.Quote(found)} is in a file of yours"
+                    + $"{others.PlaceOf(setting, found)}. Remove it there, and run 'serf reload'. "
                     + "Nothing was changed");
             }
 
             if (handlers.Find(handler => IsPartlyNamed(handler, name) && !IsRemoved(handler)) is { } wider)
             {
-                throw new SerfException($"-remove-handler: {GoText.Quote(name)} is only a part of the filter of "
+                throw new SerfException($"-remove-{Word}: {GoText.Quote(name)} is only a part of the filter of "
                     + $"{GoText.Quote(wider)}. To remove that handler, name its whole filter. Nothing was changed");
             }
 
             if (!handlers.Exists(handler => IsNamed(handler, name)))
             {
-                warnings.Write($"Warning: this node has no handler {GoText.Quote(name)}\n");
+                warnings.Write($"Warning: this node has no {Word} {GoText.Quote(name)}\n");
             }
         }
 
         handlers.RemoveAll(handler => !added.Contains(handler) && IsRemoved(handler));
         handlers.AddRange([.. added.Where(static handler => handler.Length > 0).Except(handlers).Except(foreign)]);
-        own.Remove(Settings.EventHandlers);
-        own.Add(Settings.EventHandlers, handlers);
+        own.Remove(setting);
+        own.Add(setting, handlers);
     }
 
     private bool IsRemoved(string handler) => removed.Exists(name => IsNamed(handler, name));

@@ -5,6 +5,7 @@ using System.Threading;
 using Serf.Agent.Addressing;
 using Serf.Agent.Configuration;
 using Serf.Agent.Invites;
+using Serf.Agent.Signing;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
@@ -25,6 +26,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     private const int PollMilliseconds = 100;
 
     private readonly SetupSigners _signers = flags.ReadSigners(context);
+    private readonly OpenNameEdits _openNames = flags.ReadOpenNames(context);
     private readonly NodePlace _place = flags.Service.Place(flags.Directory, context);
 
     // The settings before a repeated setup; null for a new node.
@@ -32,11 +34,14 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     private ConfigUpdate? _update;
     private bool _needsRestart;
 
+    private bool WillBeRoot => flags.Service.WillBeRoot(_place);
+
     private bool IsServiceRunning => _place.HasUnit && NodePlace.Manager(context).IsRunning;
 
     /// <summary>Makes this host the first node of a new cluster, or applies the flags to the node that it is.</summary>
     public void Init()
     {
+        _openNames.Check(WillBeRoot);
         flags.Service.Begin(_place, _signers.HasOwn, context);
         using SetupFiles files = new(_place, []);
         _signers.PlanRemoval(_place);
@@ -76,6 +81,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     public void Join(InviteToken token, Flag<TimeSpan> timeout, bool inherits, bool isEphemeral)
     {
         AdmissionResponse? admission = null;
+        _openNames.Check(WillBeRoot);
         flags.Service.Begin(_place, _signers.HasOwn || inherits, context);
         using SetupFiles files = new(_place, token.InviterKey);
         _signers.PlanRemoval(_place);
@@ -95,6 +101,8 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
                 admission = Enter(files, client, token.Address);
                 _signers.ThrowIfIn(admission.ToKeyring());
                 files.DataOf(options).Enter(admission, client.Inviter, context.Output);
+                InheritedNames names = inherits ? admission.Names : InheritedNames.None;
+                _openNames.Inherit(names, files.Config, files.Existing, WillBeRoot);
                 Readmission.Save(files, admission.Removed);
                 files.Write(admission.ToKeyring());
             });
@@ -138,7 +146,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
 
     private void WriteSigners(SetupFiles files, bool isNew)
     {
-        bool isRoot = flags.Service.WillBeRoot(_place);
+        bool isRoot = WillBeRoot;
         _signers.Write(files, isRoot, hasNewRights: isNew || (isRoot && !RootMode.IsOn));
     }
 
@@ -149,8 +157,19 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         _before = files.Existing;
         _needsRestart = files.IsInterrupted;
         update.Replace(flags.Given, flags.Read());
-        flags.HandlerEdits.Apply(update.Config, update.Others, context.Error);
+        Edit(update.Config, update.Others);
         return update;
+    }
+
+    private void Edit(AgentConfig own, AgentConfig others)
+    {
+        flags.HandlerEdits.ForEach(edits => edits.Apply(own, others, context.Error));
+        _openNames.Apply(own, others);
+        if (WillBeRoot)
+        {
+            RootReview.ThrowIfAllOpen(own);
+            RootReview.ThrowIfAllOpen(others);
+        }
     }
 
     private AgentOptions Check(SetupFiles files, ConfigUpdate update)
@@ -195,7 +214,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     {
         files.ThrowIfInCluster();
         files.Plan(flags.Read());
-        flags.HandlerEdits.Apply(files.Config, files.Existing, context.Error);
+        Edit(files.Config, files.Existing);
         AgentOptions options = files.Check();
         new ChangeCheck(files.Existing, options, context).CheckHttp();
 
@@ -311,11 +330,18 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     {
         List<string> handlers = [.. before.Get(Settings.EventHandlers).Except(after.Get(Settings.EventHandlers))];
         handlers.ForEach(handler => context.Output.Write($"Removed the handler {GoText.Quote(handler)}.\n"));
+        List<string> workers = [.. before.Get(Settings.EventWorkers).Except(after.Get(Settings.EventWorkers))];
+        workers.ForEach(worker => context.Output.Write($"Removed the persistent handler {GoText.Quote(worker)}.\n"));
         List<string> tags = [.. before.Get(Settings.Tags).Keys.Except(after.Get(Settings.Tags).Keys)];
         tags.ForEach(tag => context.Output.Write($"Removed the tag {GoText.Quote(tag)}.\n"));
         if (handlers.Count > 0 && flags.Given.Contains(Settings.EventHandlers))
         {
             Hint.Write(context, "-event-handler replaces all handlers, so give it once for each that is to stay");
+        }
+
+        if (workers.Count > 0 && flags.Given.Contains(Settings.EventWorkers))
+        {
+            Hint.Write(context, "-event-worker replaces all persistent handlers. To add one, use -add-worker");
         }
 
         if (tags.Count > 0)
@@ -353,6 +379,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
 
         flags.Service.End(_place, context);
         AgentOptions options = files.LoadAsAgent(context);
+        _openNames.Report(_before, options.Config, WillBeRoot);
         if (SetupAddress.WarningOf(options) is { } warning)
         {
             context.Error.Write($"Warning: {warning}\n");

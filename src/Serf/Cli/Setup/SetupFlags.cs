@@ -12,13 +12,18 @@ internal sealed class SetupFlags(FlagSet flags)
     public const string Help = $"""
           -add-handler=SPEC         Add this handler, and keep the others. May be
                                     repeated. Default: none.
+          -add-worker=SPEC          The same for a persistent handler. Default: none.
           -advertise=ADDRESS        Address at which other nodes reach this one.
                                     Default: an address of this host.
+          -allow-unsigned=NAME      Let any member send this name, or a prefix such as
+                                    'myapp.*', without a signature. Nodes that this one
+                                    invites get it too. May be repeated. Default: none.
           -bind=ADDRESS             Address for gossip. Default: 0.0.0.0:7946.
           -dir=DIR                  Put all files into this directory. Default: the
                                     installed service's directories, or else ~/.serf.
           -event-handler=SPEC       Handler, as for "serf agent". May be repeated.
                                     Replaces all earlier ones. Default: none.
+          -event-worker=SPEC        The same for persistent handlers. Default: none.
           -http-addr=ADDRESS        Serve the dashboard and the HTTP API there, such
                                     as 127.0.0.1:7374. Default: none.
           -iface=NAME               Gossip on this network interface, whatever its
@@ -29,6 +34,10 @@ internal sealed class SetupFlags(FlagSet flags)
                                     Default: none.
           -remove-signer=NAME       Take all rights from this person. May be repeated.
                                     Default: none.
+          -remove-worker=SPEC       As -remove-handler, for a persistent handler.
+                                    Default: none.
+          -require-signed=NAME      Undo -allow-unsigned for this name. May be repeated.
+                                    Default: none.
         {ServiceFlags.Help}
           -signer=[NAME:]KEY        Let this person run any command here with "serf
                                     run". KEY is an ssh-ed25519 public key or one from
@@ -38,17 +47,22 @@ internal sealed class SetupFlags(FlagSet flags)
         """;
 
     private readonly Flag<List<string>> _addedHandlers = flags.AddList("add-handler");
+    private readonly Flag<List<string>> _addedWorkers = flags.AddList("add-worker");
     private readonly Flag<string> _advertise = flags.AddText("advertise");
     private readonly Flag<string> _bind = flags.AddText("bind");
+    private readonly Flag<List<string>> _closedNames = flags.AddList("require-signed");
     private readonly Flag<string> _directory = flags.AddText("dir");
     private readonly Flag<List<string>> _handlers = flags.AddList("event-handler");
     private readonly Flag<string> _http = flags.AddText("http-addr");
     private readonly Flag<string> _interface = flags.AddText("iface");
     private readonly Flag<string> _node = flags.AddText("node");
+    private readonly Flag<List<string>> _openedNames = flags.AddList("allow-unsigned");
     private readonly Flag<List<string>> _removedHandlers = flags.AddList("remove-handler");
     private readonly Flag<List<string>> _removedSigners = flags.AddList("remove-signer");
+    private readonly Flag<List<string>> _removedWorkers = flags.AddList("remove-worker");
     private readonly Flag<List<string>> _signers = flags.AddList("signer");
     private readonly Flag<List<string>> _tags = flags.AddList("tag");
+    private readonly Flag<List<string>> _workers = flags.AddList("event-worker");
 
     public ServiceFlags Service { get; } = new(flags);
 
@@ -64,15 +78,23 @@ internal sealed class SetupFlags(FlagSet flags)
         _interface.IsSet ? Settings.Interface : null,
         _node.IsSet ? Settings.NodeName : null,
         _tags.IsSet ? Settings.Tags : null,
+        _workers.IsSet ? Settings.EventWorkers : null,
     }.FindAll(static setting => setting is not null)!;
 
     public bool IsAnySet => _directory.IsSet || HasChanges;
 
     /// <summary>Whether any flag but <c>-dir</c> is given.</summary>
     public bool HasChanges => Given.Count > 0 || _signers.IsSet || Service.IsAnySet
-        || _addedHandlers.IsSet || _removedHandlers.IsSet || _removedSigners.IsSet;
+        || _addedHandlers.IsSet || _removedHandlers.IsSet || _removedSigners.IsSet
+        || _addedWorkers.IsSet || _removedWorkers.IsSet || _openedNames.IsSet || _closedNames.IsSet;
 
-    public HandlerEdits HandlerEdits => new(_addedHandlers.Value, _removedHandlers.Value);
+    public List<HandlerEdits> HandlerEdits =>
+    [
+        new(Settings.EventHandlers, _addedHandlers.Value, _removedHandlers.Value),
+        new(Settings.EventWorkers, _addedWorkers.Value, _removedWorkers.Value),
+    ];
+
+    public OpenNameEdits ReadOpenNames(CliContext context) => new(_openedNames.Value, _closedNames.Value, context);
 
     public SetupSigners ReadSigners(CliContext context) =>
         new(_signers.Value.ConvertAll(value => SignerArgument.Resolve(value, context)), _removedSigners.Value, context);
@@ -83,6 +105,7 @@ internal sealed class SetupFlags(FlagSet flags)
         config.Add(Settings.Advertise, _advertise.Value);
         config.Add(Settings.Bind, _bind.Value);
         config.Add(Settings.EventHandlers, _handlers.Value.FindAll(static handler => handler.Length > 0));
+        config.Add(Settings.EventWorkers, _workers.Value.FindAll(static handler => handler.Length > 0));
         config.Add(Settings.HttpAddress, _http.Value);
         config.Add(Settings.Interface, _interface.Value);
         config.Add(Settings.NodeName, _node.Value);

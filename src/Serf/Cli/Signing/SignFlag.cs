@@ -38,6 +38,7 @@ internal sealed class SignFlag(FlagSet flags)
     private SignatureNeed? _need;
     private SignersOfName? _signers;
     private TextWriter? _sizeWarning;
+    private bool _hasWarnedOfClock;
 
     /// <summary>The key was only at hand, and some nodes may run a request without its signature.</summary>
     public bool IsUnasked { get; private set; }
@@ -119,7 +120,7 @@ internal sealed class SignFlag(FlagSet flags)
     /// <summary>For a sender that sees no results.</summary>
     public void WarnOfRefusals(CliContext context, RpcClient client, EventRequest request)
     {
-        if (!NeedOf(client).Covers(request.Name))
+        if (!MayNeedSignature(client, request))
         {
             return;
         }
@@ -130,11 +131,7 @@ internal sealed class SignFlag(FlagSet flags)
             return;
         }
 
-        _signers ??= new SignersOfName(
-            request.Name,
-            NeedOf(client),
-            MemberHints.MembersOrNull(client)?.FindAll(member => IsSelected(member, request.Target)) ?? []);
-        if (_signers.Refusing(_key.PublicKey) is [{ } first, ..] refusing)
+        if (_signers!.Refusing(_key.PublicKey) is [{ } first, ..] refusing)
         {
             string others = refusing.Count > 1 ? $" and {refusing.Count - 1} more" : "";
             context.Error.Write($"Warning: no handler runs on {VisibleText.Of(first)}{others}: {Signers.NotListed}. "
@@ -142,10 +139,23 @@ internal sealed class SignFlag(FlagSet flags)
         }
     }
 
-    /// <summary>For a dry run, which opens no key.</summary>
-    public void WarnIfNoKeyAtHand(CliContext context, RpcClient client, ByteString name)
+    /// <summary>Some node compares the signature with its clock. See <see cref="WarnOfClock"/>.</summary>
+    public bool DependsOnClocks(RpcClient client, ByteString name) => _key is not null && NeedOf(client).Covers(name);
+
+    /// <summary>Passes on, once, what only the agent can know. <see cref="WarnOfRefusals"/> says the rest.</summary>
+    public void WarnOfClock(CliContext context, PublishReply reply)
     {
-        if (!IsSet && NeedOf(client).Covers(name) && SourceAtHand(context) is null)
+        if (!_hasWarnedOfClock && reply.Warning?.Contains(WrongClock.Prefix, StringComparison.Ordinal) == true)
+        {
+            _hasWarnedOfClock = true;
+            context.Error.Write($"Warning: {VisibleText.Of(reply.Warning)}\n");
+        }
+    }
+
+    /// <summary>For a dry run, which opens no key.</summary>
+    public void WarnIfNoKeyAtHand(CliContext context, RpcClient client, EventRequest request)
+    {
+        if (!IsSet && MayNeedSignature(client, request) && SourceAtHand(context) is null)
         {
             UnsignedHint.Write(context);
         }
@@ -175,11 +185,11 @@ internal sealed class SignFlag(FlagSet flags)
         SendFitting(Sign(request), request with { IsChecked = true }, one => client.Call(RpcCommands.Query, one));
 
     /// <summary>The same for an event whose ID is wanted.</summary>
-    public string Publish(RpcClient client, EventRequest request)
+    public PublishReply Publish(RpcClient client, EventRequest request)
     {
-        string id = "";
-        SendFitting(Sign(request), request with { IsChecked = true }, one => id = client.Publish(one));
-        return id;
+        PublishReply reply = default;
+        SendFitting(Sign(request), request with { IsChecked = true }, one => reply = client.PublishWithReply(one));
+        return reply;
     }
 
     /// <summary>Says once that a request was sent without its signature.</summary>
@@ -276,6 +286,21 @@ internal sealed class SignFlag(FlagSet flags)
         // A command never becomes a job.
         TimeSpan lifetime = TimeSpan.FromSeconds(request.Lifetime);
         return request.Target?.Command is null ? SignatureLimit.OfDeadline(lifetime) : lifetime;
+    }
+
+    // Only the member list shows the open names of other members.
+    private bool MayNeedSignature(RpcClient client, EventRequest request)
+    {
+        if (!NeedOf(client).Covers(request.Name))
+        {
+            return false;
+        }
+
+        _signers ??= new SignersOfName(
+            request.Name,
+            NeedOf(client),
+            MemberHints.MembersOrNull(client)?.FindAll(member => IsSelected(member, request.Target)) ?? []);
+        return _signers.MayNeedSignature;
     }
 
     private SignatureNeed NeedOf(RpcClient client) => _need ??= new SignatureNeed(client);

@@ -24,11 +24,11 @@ internal sealed class SignatureNeed
         foreach ((ByteString name, ByteString list) in
             (stats.Find(static section => section.Key == "signers").Value ?? Tags.Empty).Entries)
         {
-            entries.Add(new(name.ToString(), [.. list.ToString().Split(", ").Where(IsSigner)]));
+            entries.Add(new(name.ToString(), [.. list.ToString().Split(", ").Where(IsItem)]));
         }
 
         _own = new Signers(entries);
-        _allOwn = [.. entries.SelectMany(static entry => entry.Value).Select(Signer.Of)];
+        _allOwn = [.. entries.SelectMany(static entry => entry.Value).Where(IsSigner).Select(Signer.Of)];
         Tags? members = stats.Find(static section => section.Key == RpcNames.MemberSigners).Value;
         _namesOfMembers = members?["names"u8].ToString();
         OwnName = stats.Find(static section => section.Key == "agent").Value?["name"u8] ?? default;
@@ -67,7 +67,7 @@ internal sealed class SignatureNeed
             return false;
         }
 
-        List<KeyValuePair<string, List<Signer>>> keyless = [];
+        List<KeyValuePair<string, List<Signer>?>> keyless = [];
         foreach (string entry in entries.Split(' '))
         {
             keyless.Add(new(entry, []));
@@ -75,6 +75,8 @@ internal sealed class SignatureNeed
 
         return name is not { } known || Signers.OfMember(keyless).Of(known) is not null;
     }
+
+    private static bool IsItem(string text) => text == Signers.Unsigned || IsSigner(text);
 
     private static bool IsSigner(string text) => Signer.Parse(text, out _) is not null;
 

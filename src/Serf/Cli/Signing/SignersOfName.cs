@@ -31,7 +31,7 @@ internal sealed class SignersOfName
             {
                 listed = name is { } known
                     ? Signers.OfMember(entries).Of(known)
-                    : [.. entries.SelectMany(static entry => entry.Value)];
+                    : [.. entries.SelectMany(static entry => entry.Value ?? [])];
             }
             else if (!string.IsNullOrEmpty(member.NeedsSignatures))
             {

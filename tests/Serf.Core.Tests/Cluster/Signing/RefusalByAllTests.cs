@@ -41,6 +41,23 @@ public sealed class RefusalByAllTests
             Refusal(world, "app.mail", _app, signedAt, countsFirst: true));
     }
 
+    [Theory]
+    [InlineData(60, true)]
+    [InlineData(5, false)]
+    [InlineData(-60, false)]
+    public void A_sender_is_warned_if_only_its_own_clock_accepts_the_signature(int minutes, bool isWarned)
+    {
+        ClusterWorld world = Protected(3, first: 0, "app.*");
+        world.Hosts[0].Skew = TimeSpan.FromMinutes(minutes);
+        world.Run(30);
+        SignedContent content = new(SignedKind.Event, ByteString.FromText("app.mail"));
+        Signature signature = SimSigner.Sign(content, world.Hosts[0].WallTime, Signature.EventLimit, _app);
+
+        string warning = world.Hosts[0].Serf.RefusalBySome(signature.AddTo(content.Name), target: null, world.Now) ?? "";
+
+        Assert.Matches(isWarned ? "and 1 more: the signer's clock seems 1h0m0s ahead" : "^$", warning);
+    }
+
     [Fact]
     public void The_clock_of_the_sending_node_does_not_speak_for_a_member_that_is_down()
     {

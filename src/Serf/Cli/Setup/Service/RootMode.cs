@@ -71,6 +71,7 @@ internal static class RootMode
                 + "'serf join -service -root'; otherwise see \"Encrypt a running cluster\" in the security page");
         }
 
+        RootReview.ThrowIfAllOpen(options.Config);
         if (needsSigner && options.SignerListings.Count == 0)
         {
             throw new SerfException(NeedsSigner + ". Run 'serf init' or 'serf join' again, with -signer");
@@ -111,7 +112,8 @@ internal static class RootMode
         }
 
         string who = people.Count == 0 ? "Handlers run" : string.Join(", ", people) + " may run any command";
-        context.Output.Write($"{who} here, as root. Events and queries must be signed.\n");
+        string exception = options.Signers.OpenNames.Count == 0 ? "" : ", except for the open names";
+        context.Output.Write($"{who} here, as root. Events and queries must be signed{exception}.\n");
         RootReview.Of(options, [Directory]).ForEach(warning => context.Error.Write($"==> {warning.Line}\n"));
     }
 

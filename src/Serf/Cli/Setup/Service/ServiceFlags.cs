@@ -1,6 +1,7 @@
 using System;
 using System.Linq;
 using Serf.Agent.Configuration;
+using Serf.Agent.Signing;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
@@ -135,7 +136,7 @@ internal sealed class ServiceFlags(FlagSet flags)
 
     private static bool HasSigner(NodePlace place) => ConfigFile.IsDirectory(place.ConfigDirectory)
         && ConfigFile.Load(place.ConfigDirectory, new ConfigWarnings(isCheck: false))
-            .Any(static file => file.Has(Settings.RunSigners) || file.Has(Settings.Signers));
+            .Any(static file => SignerListing.In(file).Count > 0);
 
     // The service would be a second node, and after "init" in another cluster.
     private static void ThrowIfBesideHome(CliContext context)

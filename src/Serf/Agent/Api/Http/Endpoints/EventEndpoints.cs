@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Agent.Json;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
@@ -144,6 +145,9 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
         }
 
         error ??= tail is not null && feeds.OutputRejection(isReadOnly: false) is { } full ? new(503, full) : null;
+
+        // A client that waits sees the refusals among the results.
+        error ??= wait == TimeSpan.Zero ? RefusalByAll(name, target) : null;
         if (error is not null)
         {
             return error;
@@ -158,7 +162,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
         };
         agent.Publish(order, (id, rejected) =>
         {
-            string sent = $$"""{"id":"{{id}}"}""" + "\n";
+            string sent = ReceiptOf(id, wait == TimeSpan.Zero ? agent.RefusalBySome(name, target) : null);
             if (rejected is not null)
             {
                 request.Session.Reject(HttpError.Of(rejected));
@@ -203,6 +207,29 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
             RequestAck = wantsAcks,
             Timeout = timeout,
         });
+    }
+
+    private HttpError? RefusalByAll(ByteString wireName, EventTarget? target)
+    {
+        if (agent.RefusalByAll(wireName, target) is not { } reason)
+        {
+            return null;
+        }
+
+        string advice = reason == FailureText.Unsigned ? ". Sign it with a listed key. " + RpcNames.OpenNameAdvice : "";
+        return new HttpError(403, RpcNames.RefusedByAll + reason + advice);
+    }
+
+    private static string ReceiptOf(EventId id, string? warning)
+    {
+        using JsonWriter json = new();
+        json.BeginObject().Text("id"u8, id.ToString());
+        if (warning is not null)
+        {
+            json.Text("warning"u8, warning);
+        }
+
+        return json.EndObject() + "\n";
     }
 
     /// <param name="expectation">Null if the client wants no summary.</param>

@@ -1,0 +1,100 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Jobs;
+using Xunit;
+
+namespace Serf.Core.Tests.Simulation;
+
+/// <summary>A sidecar without signers sends unsigned jobs to two workers that protect all names but the open ones.</summary>
+public sealed class OpenNameTests
+{
+    private readonly SimCluster _cluster = new(SimCluster.NewWorld(seed: 1, machineCountMax: 3));
+    private readonly SignedJobs _jobs;
+    private readonly Machine _sidecar;
+    private readonly Machine _worker;
+
+    public OpenNameTests()
+    {
+        _jobs = new(_cluster);
+        _cluster.Observers.Add(_jobs);
+        _sidecar = _jobs.AddMachine();
+        _sidecar.SignedNames.Clear();
+        _worker = _jobs.AddMachine(SignedJobs.Handler);
+        _worker.Retries = _worker.Retries with { Count = 10 };
+        _jobs.AddMachine(SignedJobs.Handler);
+        _cluster.Form(3);
+        _cluster.Run(10);
+    }
+
+    [Fact]
+    public void Only_nodes_with_a_handler_count_for_a_job()
+    {
+        Assert.Equal(FailureText.Unsigned, Refusal("mail"));
+        Assert.Null(Refusal("mail", isQuery: true));
+        Assert.Null(Refusal("other"));
+
+        _sidecar.Handlers.Add("user:mail=audit");
+        _sidecar.Agent!.Reload();
+        _cluster.Run(5);
+        Assert.Null(Refusal("mail"));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(300)]
+    public void An_open_name_is_not_refused_even_if_the_tag_has_no_room_for_it(int size)
+    {
+        Open("mail", new string('x', size));
+
+        Assert.Null(Refusal("mail"));
+    }
+
+    [Fact]
+    public void A_worker_that_has_not_opened_the_name_fails_no_job_through_retries_and_restarts()
+    {
+        Open("mail");
+        _jobs.IsBroken = true;
+        List<UserEvent> sent = [.. Enumerable.Range(0, 20).Select(_ => _jobs.SendUnsigned(_sidecar, SignedJobs.Queue))];
+        _cluster.Run(5);
+        _jobs.IsBroken = false;
+        _cluster.Restart(_worker.Agent!, isOrderly: true, downSeconds: 20);
+        _cluster.Run(180);
+
+        Assert.All(sent, job => Assert.Equal(1, _jobs.SuccessCountOf(job)));
+        Assert.EndsWith(
+            FailureText.Unsigned,
+            _sidecar.Agent!.Host.Serf.RefusalBySome(SignedJobs.Queue, target: null, _sidecar.Agent.Now),
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_refused_job_can_be_retried_once_its_name_is_open()
+    {
+        UserEvent job = _jobs.SendUnsigned(_sidecar, SignedJobs.Queue);
+        _cluster.Run(5);
+        Open("mail");
+
+        SimAgent agent = _worker.Agent!;
+        JobInfo failed = Assert.Single(agent.Host.Serf.Jobs.List(SignedJobs.Queue, JobPhase.Failed, 2));
+        agent.Enter(node => Assert.Null(node.Jobs.Retry(failed.Event.Id, new(1, null), agent.Now)));
+        _cluster.Run(20);
+
+        Assert.Equal(1, _jobs.SuccessCountOf(job));
+    }
+
+    private void Open(params string[] names)
+    {
+        _worker.OpenNames.AddRange(names);
+        _worker.Agent!.Reload();
+        _cluster.Run(5);
+    }
+
+    private string? Refusal(string name, bool isQuery = false) => _sidecar.Agent!.Host.Serf.RefusalByAll(
+        ByteString.FromText(name), target: null, countsThisNode: true, _sidecar.Agent.Now, isQuery);
+}
