@@ -245,6 +245,6 @@ ssh: prerequisites-test prerequisites-partition out/serf ## measure `serf run` b
 	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
 	  -binary=out/serf -rounds='$(ROUNDS)' -filter='$(FILTER)' -targets=$(NODES) -report=artifacts/ssh.md
 
-ansible: $(if $(SERF_BINARY),,out/serf) ## measure the README's deploy and its rollback beside Ansible: ROUNDS=3; needs root
+ansible: $(if $(SERF_BINARY),,out/serf) ## measure the one-script deploy and its rollback beside Ansible: ROUNDS=3; needs root
 	@sh build/prerequisites.sh ansible
 	$(SCENARIO) bench/deploy '$(or $(SERF_BINARY),out/serf)' --rounds='$(ROUNDS)' --report=artifacts/ansible.md

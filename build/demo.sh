@@ -1,6 +1,6 @@
 #!/bin/sh
 # Starts three local agents, and shows an event, a node that catches up, a work queue and a deploy.
-# The README shows a part of the output.
+# The guide shows a part of the output.
 # demo.sh [BINARY]
 set -eu
 

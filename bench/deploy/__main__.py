@@ -1,4 +1,4 @@
-"""Measures the README's deploy and its rollback beside Ansible, on five servers through sshd; see docs/benchmarks.md."""
+"""Measures the one-script deploy and its rollback beside Ansible, on five servers through sshd; see docs/benchmarks.md."""
 import argparse
 import os
 import statistics

@@ -1,4 +1,4 @@
-# The README's deploy. Each version's archive stays on the servers, so --skip-tags=upload returns to an earlier one.
+# The one-script deploy. Each version's archive stays on the servers, so --skip-tags=upload returns to an earlier one.
 - name: Upload to all servers at once
   hosts: web
   gather_facts: false

@@ -1,4 +1,4 @@
-"""The README's deploy and the way back, with each tool. Both work in the current directory, which has app.tar.gz."""
+"""The one-script deploy and the way back, with each tool. Both work in the current directory, which has app.tar.gz."""
 import json
 import os
 import re
@@ -9,18 +9,18 @@ from pathlib import Path
 from fleet import Fleet
 
 HERE = Path(__file__).resolve().parent
-README = (HERE.parents[1] / "README.md").read_text()
+RECIPE = (HERE.parents[1] / "docs/recipes.md").read_text().split("```bash deploy\n")[1]
 
 
 def write_script() -> None:
-    """Writes the README's script without its pause, which would hide the tools' time, and without systemd."""
-    lines = re.search(r"<<'END'\n(.*?)^END", README, re.DOTALL | re.MULTILINE)[1].splitlines(keepends=True)
+    """Writes the recipe's script without its pause, which would hide the tools' time, and without systemd."""
+    lines = re.search(r"<<'END'\n(.*?)^END", RECIPE, re.DOTALL | re.MULTILINE)[1].splitlines(keepends=True)
     Path("deploy.sh").write_text("".join(line for line in lines if not re.search("sleep|systemd|systemctl", line)))
 
 
-def readme_command() -> list[str]:
-    """The README's command for the version v1, without its pause."""
-    line = re.search(r"^serf deploy .*\\\n.*", README, re.MULTILINE)[0].replace("\\\n", "")
+def recipe_command() -> list[str]:
+    """The recipe's command for the version v1, without its pause."""
+    line = re.search(r"^serf deploy .*\\\n.*", RECIPE, re.MULTILINE)[0].replace("\\\n", "")
     return [word for word in shlex.split(line) if not word.startswith("-pause=")]
 
 
@@ -31,7 +31,7 @@ class Serf:
         self.name = re.search(r"Serf\.Native \d+\.\d+", fleet.run("serf", "version"))[0]
 
     def deploy(self, version: str) -> None:
-        self._fleet.run(*[version if word == "v1" else word for word in readme_command()])
+        self._fleet.run(*[version if word == "v1" else word for word in recipe_command()])
 
     def return_to(self, version: str) -> None:
         self._fleet.run("serf", "rollback", "app", version)
@@ -40,7 +40,7 @@ class Serf:
 class Ansible:
     def __init__(self, fleet: Fleet) -> None:
         self._fleet = fleet
-        self._check = next(word for word in readme_command() if word.startswith("-check=")).removeprefix("-check=")
+        self._check = next(word for word in recipe_command() if word.startswith("-check=")).removeprefix("-check=")
         shutil.copy(HERE / "playbook.yml", ".")
         os.environ["ANSIBLE_CONFIG"] = shutil.copy(HERE / "ansible.cfg", Path.cwd())
         Path("inventory").write_text("[web]\n" + "".join(f"{server.name}\n" for server in fleet.servers))

@@ -13,6 +13,9 @@ if [ -n "$line" ]; then
     exit 1
 fi
 
+# With a queue, the servers restart their agents too.
+if [ -n "$QUEUE" ]; then set -- -restart "$@"; fi
+
 add "$here"/config/* "$here/app/check.sh"
 send deploy -tag="role=$ROLE" -batch="$BATCH" -pause="${PAUSE_SECONDS}s" -auto-rollback -spare-copies=false \
     -check="[ ! -e /srv/$NAME ] || sh check.sh" -check-timeout="$CHECK_TIMEOUT" "$@" "${PREFIX}config" "$version"

@@ -9,7 +9,7 @@ ROLE=web
 # The directory with your built code, relative to where you run release.sh.
 BUILD=build
 
-# START, MIGRATE and JOB run in the code's directory, as APP_USER, with your secrets in the environment.
+# START, MIGRATE, WORKER and JOB run in the code's directory, as APP_USER, with your secrets in the environment.
 # If the application reads its secrets only from a file, let a script in your build write that file into WRITABLE.
 # START is one command that stays in the foreground. The load balancer and localhost must both reach its port.
 PORT=8080
@@ -37,6 +37,14 @@ DOMAIN=www.example.com
 # For HTTPS, the path of a PEM file on your workstation, with the certificate chain and then the private key.
 CERTIFICATE=
 
+# For background jobs, name a queue, such as myapp-jobs, and then run configure.sh and release.sh.
+# The application posts each job to the URL in its variable QUEUE_URL. Any member of the cluster may send jobs too.
+QUEUE=
+# WORKER is one command that reads a job in JSON from each line of stdin, and answers with a line: ok, or error REASON.
+WORKER='python3 worker.py'
+# Ten retries take five minutes, which outlasts a restart of the database. A release waits for running jobs.
+WORKER_OPTIONS=timeout:5m,retries:10,concurrency:2
+
 # A daily job, and its local time as HH:MM. No other job in the cluster may have the same name.
 JOB_NAME=cleanup
 JOB_TIME=02:30
@@ -46,5 +54,5 @@ JOB='python3 manage.py clearsessions'
 CI_ADDR=ssh://admin@web1
 
 # The deploys are named config, app, balancer and cron. A further application in the same cluster needs a prefix
-# for these names, such as blog-, and its own NAME, APP_USER, PORT, DOMAIN and JOB_NAME.
+# for these names, such as blog-, and its own NAME, APP_USER, PORT, DOMAIN, QUEUE and JOB_NAME.
 PREFIX=

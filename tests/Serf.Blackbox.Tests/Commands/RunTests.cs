@@ -155,10 +155,10 @@ public sealed class RunTests : CommandCluster
 
     [Fact]
     [Trait("Client", "Native")]
-    public void The_README_deploys_an_application_to_three_fresh_servers()
+    public void The_recipe_deploys_an_application_to_three_fresh_servers()
     {
         Require.Isolation("ip");
-        Runbook page = new(Path.Combine(Binaries.RepositoryRoot(), "README.md"));
+        Runbook page = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "recipes.md"));
         Runbook setup = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "setup.md"));
         Servers servers = Keep(new Servers(Folder, 3));
         string token = Regex.Match(servers.On(1, setup["first"]), @"serf1:\S+").Value;

@@ -14,7 +14,6 @@ public sealed class GuideTests : BlackboxTest
 {
     private const string SystemPath = "/(etc|srv|usr/local/bin|var/lib)/";
 
-    private readonly Runbook _readme = new(Path.Combine(Binaries.RepositoryRoot(), "README.md"));
     private readonly Runbook _guide = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "guide.md"));
     private readonly PageShell _shell;
 
@@ -48,7 +47,7 @@ public sealed class GuideTests : BlackboxTest
         Run("echo v3 > build/version\n" + _guide["migration"]);
 
         Run("touch -d yesterday build build/*; chmod -R g+w build deploy; mkdir build/.git\n" + _guide["migration"]);
-        Run(_readme["rollback"]);
+        Run("serf rollback app");
 
         Assert.Equal("v2\nv2\n", Versions());
         Run("[ web1/srv/myapp/version -nt build/version ]");
@@ -60,9 +59,32 @@ public sealed class GuideTests : BlackboxTest
         DeployApplication();
 
         Run("echo cat > web1/srv/myapp/media/photo; mkdir build/media; echo dog > build/media/photo");
-        Run(_guide["migration"] + _readme["rollback"]);
+        Run(_guide["migration"] + "serf rollback app");
 
         Assert.Equal("cat\n", Run("cat web1/srv/myapp/media/photo"));
+    }
+
+    [Fact]
+    public void The_worker_follows_releases_and_rollbacks()
+    {
+        const string SendJobs = "for n in 1 2 3 4; do serf event -wait mail $n; done > /dev/null; sort -u runs; rm runs";
+        DeployApplication();
+        Write("build/worker", $"version=$(cat version); while read -r job; do echo $version >> '{Folder}/runs'; echo ok; done");
+
+        // With QUEUE, configure.sh would restart the agents, which takes systemd.
+        Run("echo \"QUEUE_URL='/v1/event/mail'\" >> myapp.env; sh deploy/configure.sh v2 myapp.env");
+        Run("echo \"QUEUE=mail WORKER='sh worker'\" >> deploy/settings.sh");
+        foreach (string version in (string[])["v3", "v4"])
+        {
+            Run($"echo {version} > build/version; sh deploy/release.sh {version}");
+            Assert.Equal($"{version}\n", Run(SendJobs));
+        }
+
+        Run("serf rollback app");
+        Assert.Equal("v3\n", Run(SendJobs));
+
+        Run("serf rollback app v2");
+        Assert.DoesNotContain("one:mail", Run("serf handlers"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -150,7 +172,7 @@ public sealed class GuideTests : BlackboxTest
         Run("echo DRAIN_SECONDS=0 PAUSE_SECONDS=0.01 DOMAIN=localhost >> deploy/settings.sh");
     }
 
-    /// <summary>Follows the README's deploy, and the guide up to the release of v2, on web1 and web3.</summary>
+    /// <summary>Follows the guide up to the release of v2, on web1 and web3.</summary>
     private void DeployApplication()
     {
         WriteTool("systemctl", """
@@ -167,14 +189,16 @@ public sealed class GuideTests : BlackboxTest
         Write("myapp.env", Examples.Deployment("myapp.env.example"));
         StartServer(1);
         StartServer(3);
-        Run("serf wait -alive=2; touch build/myapp.service; echo v1 > build/version\n" + Adapted(_readme["deploy"]));
-        Run("echo v2 > build/version\n" + Adapted(_guide["forget"] + _guide["config"] + _guide["release"]));
+        Run("serf wait -alive=2");
+        Run("echo v2 > build/version\n" + Adapted(_guide["config"] + _guide["release"]));
     }
 
     private void StartServer(int number) => Run($"""
         mkdir -p web{number}/srv web{number}/etc/systemd/system web{number}/etc/cron.d web{number}/usr/local/bin
+        mkdir -p web{number}/etc/serf web{number}/var/lib/serf; cp signers.json web{number}/etc/serf
         serf agent -node=web{number} -bind=127.0.0.{number} -rpc-addr=127.0.0.{number}:7373 -tag=role=web \
-            -config-file=signers.json -event-store=events{number} {(number == 1 ? "" : "-join=127.0.0.1")} > web{number}.log 2>&1 &
+            -config-dir=web{number}/etc/serf -event-store=events{number} \
+            {(number == 1 ? "" : "-join=127.0.0.1")} > web{number}.log 2>&1 &
         serf wait -rpc-addr=127.0.0.{number}:7373
         """);
 
@@ -182,7 +206,7 @@ public sealed class GuideTests : BlackboxTest
     private string Adapted(string text)
     {
         string moved = Regex.Replace(text, SystemPath, path => $"{Folder}/$SERF_SELF_NAME{path.Value}");
-        return Regex.Replace(moved, @"-pause=\w+", "-pause=10ms").Replace("sleep 5", "sleep 0", StringComparison.Ordinal);
+        return Regex.Replace(moved, @"-pause=\w+", "-pause=10ms");
     }
 
     private void WriteTool(string name, string script) => WriteProgram($"bin/{name}", $"#!/bin/sh\n{Adapted(script)}\n");

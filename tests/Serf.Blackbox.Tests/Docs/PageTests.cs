@@ -53,13 +53,13 @@ public sealed partial class PageTests : BlackboxTest
     }
 
     [Fact]
-    public void The_demo_prints_what_the_README_shows_of_it()
+    public void The_demo_prints_what_the_guide_shows_of_it()
     {
         Require.Isolation();
         string root = Binaries.RepositoryRoot();
         string[] shown =
         [
-            .. File.ReadLines(Path.Combine(root, "README.md"))
+            .. File.ReadLines(Path.Combine(root, "docs", "guide.md"))
                 .SkipWhile(line => line != "## What is built on events")
                 .Skip(1)
                 .TakeWhile(line => !line.StartsWith("## ", StringComparison.Ordinal))

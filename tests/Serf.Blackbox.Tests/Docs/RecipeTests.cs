@@ -18,7 +18,6 @@ public sealed partial class RecipeTests : BlackboxTest
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(60);
     private static readonly string _server = Path.Combine(Binaries.RepositoryRoot(), "tests/system/balancer/server.py");
 
-    private readonly Runbook _readme = new(Path.Combine(Binaries.RepositoryRoot(), "README.md"));
     private readonly Runbook _page = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "recipes.md"));
     private readonly PageShell _shell;
 
@@ -175,7 +174,7 @@ public sealed partial class RecipeTests : BlackboxTest
         Assert.EndsWith("status 1\n", output, StringComparison.Ordinal);
         AwaitBoth("web2 v2", "web3 v2", "web4 v2", "web6 v1", "web7 v1");
 
-        Run(_readme["rollback"]);
+        Run(_page["rollback"]);
         Start(8);
         AwaitBoth([.. nodes.Append(8).Select(node => $"web{node} v1")]);
 
@@ -189,7 +188,7 @@ public sealed partial class RecipeTests : BlackboxTest
         void Start(int node) =>
             StartAgent(node, $"web{node}", $"-tag=role=web -event-store=events{node} -config-file={signers}");
 
-        string Deploy(string version) => $"echo {version} > build/version\n" + _readme["deploy"].Split("\nEND\n")[1]
+        string Deploy(string version) => $"echo {version} > build/version\n" + _page["deploy"].Split("\nEND\n")[1]
             .Replace("-batch=1", "-batch=2", StringComparison.Ordinal)
             .Replace("localhost", "${SERF_RPC_ADDR%:*}", StringComparison.Ordinal)
             .Replace("app v1", $"app {version}", StringComparison.Ordinal);
@@ -322,7 +321,7 @@ public sealed partial class RecipeTests : BlackboxTest
     [GeneratedRegex(@"(?<![\w/])/(etc|run|srv|usr/local|var)/")]
     private static partial Regex SystemPath();
 
-    /// <summary>A file of the example deployment, for the README's application, which has no <c>config</c>.</summary>
+    /// <summary>A file of the example deployment, for the recipe's application, which has no <c>config</c>.</summary>
     private static string FromExample(string file) => Examples.Deployment(file)
         .Replace(" -tag=kept.@PREFIX@config=.+", "", StringComparison.Ordinal)
         .Replace("@PREFIX@", "", StringComparison.Ordinal)
@@ -406,7 +405,7 @@ public sealed partial class RecipeTests : BlackboxTest
         StartUnit("web-upstream.service", text: FromExample("balancer/upstream.service"));
     }
 
-    /// <summary>Writes the README's script, a build, a signing key, and what stands in for systemd.</summary>
+    /// <summary>Writes the recipe's script, a build, a signing key, and what stands in for systemd.</summary>
     /// <returns>The configuration that lists the key.</returns>
     private string WriteApplication()
     {
@@ -428,7 +427,7 @@ public sealed partial class RecipeTests : BlackboxTest
             [ ! -e "$name.breaks-$version" ] || exit 1
             exec python3 -S '{{_server}}' "${SERF_RPC_ADDR%:*}" "$name $version" "$name.pid"
             """);
-        string deploy = _readme["deploy"];
+        string deploy = _page["deploy"];
         Run(Relocated(deploy[..deploy.IndexOf("tar -czf", StringComparison.Ordinal)]
             .Replace("sleep 5", "drain", StringComparison.Ordinal)
             .Replace("/etc/systemd/system", "/srv/$SERF_SELF_NAME.service", StringComparison.Ordinal)

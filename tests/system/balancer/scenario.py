@@ -46,6 +46,10 @@ def write_program(name: str, text: str) -> None:
     Path(name).chmod(0o755)
 
 
+def deploy_recipe() -> str:
+    return (ROOT / "docs/recipes.md").read_text().split("```bash deploy\n")[1]
+
+
 def install_recipe() -> str:
     """Writes the scripts of the manual, with this test's directory and port. Returns the command of the watch."""
     page = (ROOT / "docs/recipes.md").read_text()
@@ -53,7 +57,7 @@ def install_recipe() -> str:
     writer = blocks["write-haproxy"].replace("/run/serf-haproxy", str(Path.cwd()))
     writer = re.sub(r" *(user|group) haproxy\n", "", writer)  # a user namespace has no such user
     write_program("write-haproxy", writer.replace("bind :80", f"bind {ADDRESS['lb']}:8000"))
-    script = re.search(r"<<'END'\n(.*?)^END", (ROOT / "README.md").read_text(), re.DOTALL | re.MULTILINE)[1]
+    script = re.search(r"<<'END'\n(.*?)^END", deploy_recipe(), re.DOTALL | re.MULTILINE)[1]
     script = script.replace("/srv/myapp", f"{Path.cwd()}/$SERF_SELF_NAME.app")
     write_program("deploy.sh", script.replace("/etc/systemd/system", f"{Path.cwd()}/$SERF_SELF_NAME.service"))
     Path("build").mkdir()
@@ -153,9 +157,9 @@ def show(command: str) -> subprocess.CompletedProcess:
 
 
 def deploy(version: str, batch: str = "3") -> int:
-    """Runs the README's deploy, and returns its exit code."""
+    """Runs the one-script deploy, and returns its exit code."""
     Path("build/version").write_text(version)
-    command = re.search(r"\nEND\n(.*?)\n```", (ROOT / "README.md").read_text(), re.DOTALL)[1]
+    command = re.search(r"\nEND\n(.*?)\n```", deploy_recipe(), re.DOTALL)[1]
     command = command.replace("-batch=1", f"-batch={batch}").replace("app v1", f"app {version}")
     return show(command.replace("localhost", "${SERF_RPC_ADDR%:*}")).returncode
 

@@ -1,6 +1,6 @@
 """scenario.py PROGRAM native|portable|windows CLIENT...: a client works with three agents of PROGRAM through a real sshd.
 
-It deploys as the README does, fails a deploy, and rolls it back. A portable client also meets signals, closed pipes and lost
+It deploys as the recipe does, fails a deploy, and rolls it back. A portable client also meets signals, closed pipes and lost
 connections. A Windows client runs under Wine, with the program of StandIn as ssh.exe in WINEPATH.
 It needs root, and the namespaces of build/isolated.sh.
 """
@@ -20,7 +20,7 @@ from pathlib import Path
 
 from harness import Agent, Daemon, Failure, attempt, run, say, wait_for
 
-README = Path(__file__).resolve().parents[3] / "README.md"
+RECIPES = Path(__file__).resolve().parents[3] / "docs/recipes.md"
 NAMES = ["web1", "web2", "web3"]
 
 
@@ -118,14 +118,15 @@ def deploys(client: list[str], root: Path) -> None:
     Path("data").write_bytes(os.urandom(3_000_000))
     Path("deploy.sh").write_text(
         f'set -eu\napp={root}/$SERF_SELF_NAME.app\nmkdir -p "$app"\ntar -xzf app.tar.gz -C "$app"\necho déployé\n')
-    line = re.search(r"^serf (deploy .*\\\n.*)", README.read_text(), re.M)[1].replace("\\\n", "")
+    recipe = RECIPES.read_text().split("```bash deploy\n")[1]
+    line = re.search(r"^serf (deploy .*\\\n.*)", recipe, re.M)[1].replace("\\\n", "")
     line = re.sub(r"-pause=\S+", "-pause=10ms", line)
 
     build("v1")
     expect(attempt(*client, *shlex.split(line)), 0, r"web3 \| déployé\n.*3 of 3 nodes succeeded")
     check(versions() == ["v1"] * 3, f"after the deploy, the nodes have {versions()}")
     check((root / "web3.app/data").read_bytes() == Path("data").read_bytes(), "the file has changed on its way")
-    say("the README's deploy has reached three nodes")
+    say("the one-script deploy has reached three nodes")
 
     build("v2")
     line = re.sub(r"-check-timeout=\S+", "-check-timeout=1s", line).replace(" v1 ", " v2 ")

@@ -35,7 +35,7 @@ run_ci_job() {
             HOST_KEY="web1 $(ssh-keyscan -t ed25519 web1 | cut -d" " -f2-)" sh job.sh </dev/null'
 }
 
-# start_cron_job NAME: these systems have no cron, so this starts the installed line on each web server.
+# start_cron_job NAME: starts the installed line on each web server, without waiting for its time.
 start_cron_job() {
     for host in $members; do
         check 'the job starts' "file=/etc/cron.d/$1"'
@@ -43,3 +43,19 @@ start_cron_job() {
             sh -c "$(sed -n "s/^[0-5][0-9] [0-2][0-9] [*] [*] [*]  root  //p" $file)" || [ $? = 3 ]'
     done
 }
+
+# add_cron SERVER: the systems reach no mirror, so the download runs outside.
+add_cron() {
+    host=$1
+    cp "$base/etc/apt/sources.list" "$directory/$host/etc/apt"
+    chroot "$directory/$host" sh -ec 'apt-get clean; apt-get update -qq
+        apt-get install -y -qq --no-install-recommends --download-only cron' >&2
+    check 'cron runs' 'cd /var/cache/apt/archives && dpkg -i cron-daemon-common*.deb && dpkg -i *.deb &&
+        : >/etc/apt/sources.list && systemctl is-active cron'
+}
+
+# await_cron WHAT COMMANDS: as `await`, for the result of a job that starts once a minute.
+await_cron() (
+    seconds_max=150
+    await "$@"
+)

@@ -1,5 +1,5 @@
 # What docs/examples/deployment promises. Only its settings change: it deploys Python's file server under another
-# name, user and port, beside the README's application. guide.sh runs it with Django and PostgreSQL.
+# name, user and port, beside the recipe's application. guide.sh runs it with Django and PostgreSQL.
 # run.sh shares its variables with this file, and the systems expand what is in single quotes.
 # shellcheck shell=sh disable=SC2016,SC2034,SC2154
 
@@ -99,7 +99,7 @@ done
 
 say "Typing slips in the settings"
 for slip in "JOB_NAME='clean up'" JOB_TIME=2.30 PAUSE_SECONDS=5s MIGRATE= "WRITABLE='log, tmp'" "WRITABLE='log /tmp'" \
-    CHECK_PATH=version DOMAIN=https://lb1; do
+    CHECK_PATH=version DOMAIN=https://lb1 "QUEUE='wiki.*'"; do
     refuses "$slip" 'release.sh slip' "^${slip%%=*} in deploy/settings.sh must be"
 done
 refuses APP_USER=wkii 'configure.sh slip wiki.env' 'belongs to wiki, but APP_USER is wkii'

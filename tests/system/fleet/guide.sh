@@ -191,6 +191,23 @@ check 'the search finds them in the store' "grep -rlF $secret /var/lib/serf && g
 host=lb1
 check 'it has neither' "! grep -rlF -D skip -e $secret -e $password /etc /home /root /run /srv /tmp /var /usr/local | grep ."
 
+say "Run background jobs"
+for file in send.py worker.py; do
+    turn_to $file
+    block docs/guide.md $file >"$home/build/$file"
+done
+echo v6 >"$home/build/version"
+begin_load lb1:80
+step queue
+end_load
+[ "$failures" = 0 ] || fail "$failures requests have failed"
+host=web1
+check 'the application sends a job' 'myapp-run python3 /srv/myapp/send.py'
+await 'both jobs have run' '[ "$(serf history -name=myapp-jobs | grep -c "by web.: ok")" = 2 ]'
+locally 'the journals have the output' 'serf run -tag=role=web -- journalctl -u serf -n 100'
+said 'sending mail to anna@example.com'
+check 'it can still scrape web3' "curl -fsS $(address_of web3):7374/metrics"
+
 say "Read the logs of all servers"
 step logs
 for server in $members; do said "^$server *| .*Started"; done
@@ -200,26 +217,27 @@ begin_load lb1:80
 step role
 said 'app was installed on web5, which it no longer selects'
 host=web5
-check 'the application has stopped' '! systemctl is-active myapp'
+check 'the application has stopped' '! systemctl is-active myapp && ! serf handlers | grep myapp-jobs'
 step role-back
-serves v5 web5
+serves v6 web5
 await 'it has the secret and the cron job' "$has_secret && [ -e /etc/cron.d/myapp ]"
 end_load
 [ "$failures" = 0 ] || fail "$failures requests have failed"
 
 say "Set up staging"
 add_server stage1
-echo v6 >"$home/build/version"
+echo v7 >"$home/build/version"
 locally 'it has its own settings' 'mkdir staging && echo SECRET=staging >staging/myapp.env'
 step staging
-serves v6 stage1
-serves v5 $members
-locally 'production knows nothing of it' 'serf members >seen; serf kept app >>seen; ! grep -w "stage1\|v6" seen'
+serves v7 stage1
+serves v6 $members
+locally 'production knows nothing of it' 'serf members >seen; serf kept app >>seen; ! grep -w "stage1\|v7" seen'
 power_off stage1
 
 say "Add or change a handler"
 step handler
 for host in $members; do check 'the handler is configured' 'serf handlers | grep user:hello'; done
+locally 'the worker has stayed' 'serf event -wait myapp-jobs bob@example.com'
 
 say "Shut out a stolen server"
 locally 'a token is open' 'serf invite >token'
@@ -253,16 +271,17 @@ say "A new server gets the whole year"
 join_bare web6
 for name in app cron config; do all_have $name $members; done
 all_have team $members lb1
-serves v5 web6
+serves v6 web6
 check 'it has the secret and the cron job' "$has_secret && [ -e /etc/cron.d/myapp ]"
 refuses_bob web6
 
 say "Remove an application"
 step app-removal
 for host in $members; do check 'the application is gone' '! systemctl is-active myapp && [ ! -e /etc/myapp.env ]'; done
+await 'its worker is gone' '! serf handlers | grep myapp-jobs && ! pgrep -u webapp'
 await 'its tags are gone' '! serf members | grep -e kept.app -e kept.config'
 
 # run.sh ends with this block.
 turn_to undo
 [ -z "$unread" ] || fail "these blocks of the guide have not run: $unread"
-version=6
+version=7

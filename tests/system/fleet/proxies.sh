@@ -6,7 +6,7 @@ put() {
     case $1 in *.service) ;; *) chmod 755 "$directory/$host$1" ;; esac
 }
 
-# nginx_file NAME: prints a file of the example's load balancer, for the README's application, which has no `config`.
+# nginx_file NAME: prints a file of the example's load balancer, for the recipe's application, which has no `config`.
 nginx_file() {
     sed 's/@NAME@/web/g; s/@ROLE@/web/; s/@PORT@/8080/; s/@DOMAIN@/_/; s/@PREFIX@//g; s/ -tag=kept.config=.+//
         s/listen 80/listen 81/' "$example/balancer/$1"
@@ -40,8 +40,8 @@ balances() {
     done
 }
 
-# recipe VERSION [FLAGS]: builds the version, and prints the README's deploy with these flags in place of -batch=1.
+# recipe VERSION [FLAGS]: builds the version, and prints the recipe's deploy with these flags in place of -batch=1.
 recipe() {
     echo "$1" >"$home/build/version"
-    block README.md deploy | sed "1,/^END/d; s/app v1/app $1/; s/-batch=1/${2:-&}/"
+    block docs/recipes.md deploy | sed "1,/^END/d; s/app v1/app $1/; s/-batch=1/${2:-&}/"
 }

@@ -19,17 +19,31 @@ follow_readme() {
     add_workstation
     for new in $members; do add_server "$new"; done
     follow README.md servers
-    echo v1 >"$home/build/version"
+    follow README.md job
+    said 'web[123]: ok .*: item$'
     follow README.md deploy
-    serves v1 $members
-    deploy -bad
-    follow README.md rollback
-    serves v1 $members
+    locally 'a second version is undone' "$(block README.md deploy | sed 's/v1/v2/; s/production/chaos/'); serf rollback motd"
     join_bare web4
-    serves v1 web4
+    for name in handlers motd; do all_have $name $members; done
+    for host in $members; do
+        check 'it has the file, and sends an item' 'grep production /etc/motd && serf event -wait queue item'
+    done
+    # The guide goes on from the README, and brings its own application.
+    [ "$part" = guide ] || deploy_with_one_script
 }
 
-# For a part that needs the cluster just as the README leaves it.
+deploy_with_one_script() {
+    say "Deploy with one script"
+    locally "the README's deploys are forgotten" 'serf kept -delete handlers && serf kept -delete motd'
+    echo v1 >"$home/build/version"
+    follow docs/recipes.md deploy
+    serves v1 $members
+    deploy -bad
+    follow docs/recipes.md rollback
+    serves v1 $members
+}
+
+# For a part that needs the cluster just as follow_readme leaves it.
 start_over() {
     [ "$is_untouched" = false ] || return 0
     say "Starting over"
@@ -38,9 +52,10 @@ start_over() {
     follow_readme
 }
 
+[ $# -gt 0 ] || set -- patching lifetime reboots balancer turns application queue example guide
+part=$1
 follow_readme
 is_untouched=true
-[ $# -gt 0 ] || set -- patching lifetime reboots balancer turns application example guide
 for part; do
     . "$parts/$part.sh"
     is_untouched=false

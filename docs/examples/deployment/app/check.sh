@@ -2,8 +2,14 @@
 set -u
 . ./settings.sh
 
-error=$(curl -fsS --max-time 5 -o /dev/null -H "Host: $DOMAIN" -H "X-Forwarded-Proto: http${CERTIFICATE:+s}" \
-    "localhost:$PORT$CHECK_PATH" 2>&1) && exit
-journalctl -u "$NAME" -n 100 -o cat
-echo "$error"
-exit 1
+if ! error=$(curl -fsS --max-time 5 -o /dev/null -H "Host: $DOMAIN" -H "X-Forwarded-Proto: http${CERTIFICATE:+s}" \
+    "localhost:$PORT$CHECK_PATH" 2>&1); then
+    journalctl -u "$NAME" -n 100 -o cat
+    echo "$error"
+    exit 1
+fi
+
+# The agent starts the worker only for a job, so start one here without any. It may exit, or wait until the timeout.
+if [ -e "/srv/$NAME/.worker" ]; then
+    timeout 5 "/usr/local/bin/$NAME-run" sh "/srv/$NAME/.worker" < /dev/null || [ $? = 124 ]
+fi

@@ -67,8 +67,6 @@ add_shop() {
     turn_to copy
     copy_example
     adapt "START='python3 manage.py runserver --noreload 8080'" DRAIN_SECONDS=0 PAUSE_SECONDS=1
-    step forget
-    serves v1 $members
 
     say "Deploy configuration and secrets"
     printf "PGHOST=db1\nPGUSER=shop\nPGPASSWORD='%s'\n" "$password" >"$home/myapp.env"
