@@ -16,6 +16,8 @@ x-container: &container
 
 x-agent: &agent
   SERF_ENCRYPT_KEY: ${SERF_ENCRYPT_KEY:?set it to the output of serf keygen}
+  # Commands and deploys are for servers, and leave these containers out.
+  SERF_AGENT_JOIN_NO_SIGNERS: "true"
   # Each agent keeps its name and its volume, so the others expect it back.
   SERF_AGENT_RETURNS_AFTER_STOP: "true"
 
@@ -57,6 +59,8 @@ services:
   #     wget -O - --header "Authorization: Bearer $SERF_RPC_AUTH" --post-data=item2 http://sidecar:7374/v1/event/work
   app:
     <<: *container
+    # The sidecar stops last, so it takes the jobs that the application sends while it shuts down.
+    depends_on: [sidecar]
     healthcheck:
       test: [CMD, wget, -q, -O, /dev/null, "http://127.0.0.1:8081/ready"]
     environment:

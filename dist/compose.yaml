@@ -18,6 +18,8 @@ services:
       SERF_AGENT_RETRY_JOIN: serf
       # Replace this command with your own.
       SERF_AGENT_EVENT_HANDLERS: user:config=tee /data/config
+      # Commands and deploys are for servers, and leave these containers out.
+      SERF_AGENT_JOIN_NO_SIGNERS: "true"
       # Containers are scaled down and replaced, so no rollout waits for one that is gone.
       SERF_AGENT_EPHEMERAL: "true"
       SERF_AGENT_TOMBSTONE_TIMEOUT: 10m

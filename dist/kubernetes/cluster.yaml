@@ -55,6 +55,8 @@ spec:
             # Forget pods that are gone for good. Each member does that by itself, so all need these settings.
             - {name: SERF_AGENT_RECONNECT_TIMEOUT, value: 30s}
             - {name: SERF_AGENT_TOMBSTONE_TIMEOUT, value: 10m}
+            # Commands and deploys are for servers, and leave these pods out.
+            - {name: SERF_AGENT_JOIN_NO_SIGNERS, value: "true"}
             - {name: SERF_AGENT_TAGS, value: role=seed}
           ports:
             - {name: gossip-tcp, containerPort: 7946, protocol: TCP}

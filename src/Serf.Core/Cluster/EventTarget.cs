@@ -237,6 +237,9 @@ internal sealed class EventTarget
     public bool FiltersMatch(Tags tags) =>
         _filters.Count == 0 || (_nodes.Count == 0 ? this : Of([], _filters)).Selects(default, tags);
 
+    /// <summary>The filters match, and a command is not for a node that runs none.</summary>
+    public bool Suits(Tags tags) => FiltersMatch(tags) && (Command is null || !CommandsTag.RunsNone(tags));
+
     /// <summary>Whether the target lists this node by name, whatever the node's tags.</summary>
     public bool Names(ByteString node) => _nodes.Contains(node);
 

@@ -117,7 +117,7 @@ internal sealed class ClientTurn(
         _readError = probe.AgentError;
         _turns.EndRound(clock());
         List<RpcMember> selected = survey.Members.FindAll(selection.Matches);
-        List<RpcMember> pool = survey.Members.FindAll(member => selection.Target.FiltersMatch(member.Tags));
+        List<RpcMember> pool = survey.Members.FindAll(member => selection.Target.Suits(member.Tags));
         _others = _turns.Claims.FindAll(claim => !IsOwn(claim) && Counts(claim, selected, pool));
     }
 

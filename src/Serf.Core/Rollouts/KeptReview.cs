@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Kept;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
@@ -181,6 +182,7 @@ internal sealed class KeptReview(IProgressReporter reporter, KeptStatus? status,
 
     private List<string> SelectedBy(EventTarget filters) => members
         .FindAll(member => MemberSelection.IsAlive(member) || member.IsExpected)
+        .FindAll(member => !(status!.IsDeploy && CommandsTag.RunsNone(member.Tags)))
         .FindAll(member => filters.IsEverybody || filters.Selects(member.Name, member.Tags))
         .ConvertAll(MemberSelection.NameOf);
 }

@@ -39,14 +39,18 @@ internal abstract class MemberSelection(EventTarget target)
         }
     }
 
-    public bool Matches(RpcMember member)
-    {
-        // A command is not for an embedded node, unless the user names it.
-        if (target.Command is not null && EmbeddedTag.IsIn(member.Tags) && !target.Names(member.Name))
-        {
-            return false;
-        }
+    public bool Matches(RpcMember member) => !IsExempt(member) && MatchesFilters(member);
 
+    /// <summary>The agents that would owe a result if they ran commands.</summary>
+    public List<RpcMember> ExemptAgents(List<RpcMember> members) =>
+        members.FindAll(one => CommandsTag.IsIn(one.Tags) && IsExempt(one) && MatchesFilters(one) && IsRequired(one));
+
+    // A command is not for a node that runs none, unless the user names it.
+    private bool IsExempt(RpcMember member) =>
+        target.Command is not null && CommandsTag.RunsNone(member.Tags) && !target.Names(member.Name);
+
+    private bool MatchesFilters(RpcMember member)
+    {
         if (target.IsEverybody || target.Selects(member.Name, member.Tags))
         {
             return true;

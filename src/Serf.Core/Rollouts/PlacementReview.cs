@@ -62,8 +62,7 @@ internal sealed class PlacementReview(IProgressReporter reporter, UserEvent vers
     /// <summary>The files of a new version pass through the client's agent, wherever they may stay.</summary>
     public void MentionUploadThrough(RpcMember entry)
     {
-        if (version is { Files: not null, Details.HasSpareCopies: false }
-            && version.Target?.FiltersMatch(entry.Tags) == false)
+        if (version is { Files: not null, Details.HasSpareCopies: false } && !version.Suits(entry.Tags))
         {
             reporter.Progress(
                 $"Warning: the files pass through {MemberSelection.NameOf(entry)}, which is not selected, and which "

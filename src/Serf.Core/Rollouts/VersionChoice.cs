@@ -125,7 +125,7 @@ internal sealed class VersionChoice(KeptStatus status, Predicate<UserEvent>? isO
             return own;
         }
 
-        if (members.Exists(one => (MemberSelection.IsAlive(one) || one.IsExpected) && own.Selects(one.Name, one.Tags)))
+        if (members.Exists(one => (MemberSelection.IsAlive(one) || one.IsExpected) && version.Record.Suits(one.Tags)))
         {
             return own;
         }

@@ -140,6 +140,7 @@ internal sealed class SerfAgent
         LiveSettings = new LiveSettings(options, _node, Handlers, gate, _leave, keyring, log);
         _router.OpenApplications(LiveSettings);
         LiveSettings.Apply(options, LiveSettings.Protection);
+        _tags.FollowSigners(options.Signers, MonotonicClock.Now);
         ReloadRequests = new ReloadRequests(notices, work => _loop.Post(work));
         AgentStats stats = new(options, _node, _effects, Handlers, LiveSettings, HasStore);
         _api = new ClientApi(options, _router, _tags, _leave, LiveSettings, ReloadRequests, stats, log, metrics);
@@ -347,6 +348,7 @@ internal sealed class SerfAgent
             LiveSettings.Apply(options, protection);
             _node.Kept.SignerWarnings().ForEach(warn);
             _joins.Reload(options);
+            _tags.FollowSigners(options.Signers, now);
             _tags.Reload(options.Tags, now, failed, applied);
             done.Set();
         });

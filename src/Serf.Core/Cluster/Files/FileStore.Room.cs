@@ -55,7 +55,7 @@ internal sealed partial class FileStore
     /// <summary>A client uploads the files for an event with this target.</summary>
     public void RecordUpload(FileSet set, EventTarget? target, Instant now)
     {
-        bool isOwn = target is { Keep: not null } && target.FiltersMatch(Node.Tags);
+        bool isOwn = target is { Keep: not null } && target.Suits(Node.Tags);
         set.IsOfOwnVersion |= isOwn;
         if (!isOwn && target is { Command: not null, IsDeploy: false } or { Details.HasSpareCopies: false })
         {
@@ -78,7 +78,7 @@ internal sealed partial class FileStore
     /// <summary>An event with these files has been accepted, or one of its runs begins or ends.</summary>
     public void RecordEvent(FileSet set, UserEvent userEvent, Instant now)
     {
-        bool isOwn = userEvent.Keep is not null && userEvent.Target?.FiltersMatch(Node.Tags) != false;
+        bool isOwn = userEvent.Keep is not null && userEvent.Suits(Node.Tags);
         set.IsOfOwnVersion |= isOwn;
         set.Uses.Add(userEvent);
         UpdateUses(set, now);

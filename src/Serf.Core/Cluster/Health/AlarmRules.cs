@@ -144,15 +144,17 @@ internal sealed class AlarmRules(
             return VersionsOf(record.Key)?.Differs(run.Node) ?? true;
         }
 
-        // Without its handler, the node is not meant to run the event any more, and no run could end the alarm.
-        if (record.Key != RecordProbe.Commands
-            && members.Exists(member => $"{member.Name}" == run.Node && !mayHandle(member, record.Key)))
+        // The node is not meant to run it any more, and no run could end the alarm.
+        if (members.Exists(member => $"{member.Name}" == run.Node && !MayRun(member, record.Key)))
         {
             return false;
         }
 
         return !IsStopped(record);
     }
+
+    private bool MayRun(MemberInfo member, ByteString key) =>
+        key == RecordProbe.Commands ? !CommandsTag.RunsNone(member.Tags) : mayHandle(member, key);
 
     private bool IsMissing(string node) => members.Exists(member => member.IsExpected && $"{member.Name}" == node);
 
@@ -254,7 +256,7 @@ internal sealed class AlarmRules(
             : null;
         return members.FindAll(member => !EmbeddedTag.IsIn(member.Tags)
             && target?.Selects(member.Name, member.Tags) != false
-            && (record.Key == RecordProbe.Commands || mayHandle(member, record.Key)));
+            && MayRun(member, record.Key));
     }
 
     private IEnumerable<Alarm> FailedJobs()

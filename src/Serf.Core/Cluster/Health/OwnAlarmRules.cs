@@ -120,7 +120,8 @@ internal sealed class OwnAlarmRules(
         }
 
         // The node has joined later, or has nothing to run.
-        if (summary.NewSince > rollout.Rollout.Time || (key != RecordProbe.Commands && !mayHandle(self, key)))
+        bool mayRun = key == RecordProbe.Commands ? !CommandsTag.RunsNone(self.Tags) : mayHandle(self, key);
+        if (summary.NewSince > rollout.Rollout.Time || !mayRun)
         {
             return false;
         }

@@ -63,8 +63,7 @@ internal sealed class CatchUpTurn(
             return;
         }
 
-        List<ClusterMember> selected =
-            members.FindOthers(one => wait.Record.Target?.Selects(one.Name, one.Tags) != false);
+        List<ClusterMember> selected = members.FindOthers(one => wait.Record.Suits(one.Tags));
         int aliveCount = 1 + selected.FindAll(static one => one.Status == MemberStatus.Alive).Count;
         int batchSize = Math.Max(NodeCount.Parse(wait.Record.Details!.Batch)?.Of(aliveCount) ?? aliveCount, 1);
         List<TurnClaim> others = wait.Survey.Claims.FindAll(claim => wait.Survey.Asks(claim.Node)).FindAll(claim =>

@@ -103,7 +103,7 @@ internal sealed class KeptCopies(
 
         return
         [
-            .. holders.Where(one => !Selects(record, one.Tags)).Select(static one => one.Name.ToString())
+            .. holders.Where(one => !record.Suits(one.Tags)).Select(static one => one.Name.ToString())
                 .Distinct().Order(StringComparer.Ordinal),
         ];
     }
@@ -165,8 +165,6 @@ internal sealed class KeptCopies(
     public override void Verify() => _copies.ForEach(
         copy => Invariant.Holds(_copies.Find(one => one.Id == copy.Id) == copy, "files have one fetch"));
 
-    private static bool Selects(UserEvent version, Tags tags) => version.Target?.FiltersMatch(tags) != false;
-
     private List<UserEvent> Needed() =>
         [.. table.Entries.SelectMany(static entry => entry.Needed).Where(static one => one.Files is not null)];
 
@@ -181,12 +179,12 @@ internal sealed class KeptCopies(
     {
         bool isCovered = table.Find(version.Name)?.Record is { Details.HasSpareCopies: false } kept
             && version.Keep!.Serial < kept.Keep!.Serial;
-        return (version.Details is not { HasSpareCopies: false } && !isCovered) || Selects(version, tags);
+        return (version.Details is not { HasSpareCopies: false } && !isCovered) || version.Suits(tags);
     }
 
     private bool IsSpare(UserEvent version)
     {
-        if (Selects(version, Node.Tags) || HasRun(version))
+        if (version.Suits(Node.Tags) || HasRun(version))
         {
             return false;
         }
@@ -227,9 +225,11 @@ internal sealed class KeptCopies(
             lasting.Add(new(Node.Name, Node.Tags));
         }
 
+        // A deploy without a filter may carry what is meant only for servers.
+        lasting.RemoveAll(one => version.IsDeploy && CommandsTag.RunsNone(one.Tags));
         return
         [
-            .. lasting.OrderBy(one => Selects(kept, one.Tags))
+            .. lasting.OrderBy(one => kept.Suits(one.Tags))
                 .ThenBy(one => EventId.Of(0, kept.Name.Span, one.Name.Span).Mixed)
                 .Where(one => Allows(version, one.Tags)).Take(HolderCountMax),
         ];

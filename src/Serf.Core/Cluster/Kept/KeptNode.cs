@@ -79,6 +79,11 @@ internal sealed record KeptNode(string Name, string State, string Version)
             return false;
         }
 
+        if (entry.IsDeploy == true && CommandsTag.RunsNone(member.Tags))
+        {
+            return false;
+        }
+
         if (entry.Record is not { } record)
         {
             return hasRun;

@@ -252,8 +252,8 @@ internal sealed class ResultSelection(
             return named.Names(name);
         }
 
-        // An embedded node starts no commands.
-        if (pending.Command is not null && EmbeddedTag.IsIn(tags))
+        // A node that has lost its signers during the command still owes the result.
+        if (pending.Command is not null && CommandsTag.RunsNone(tags) && !pending.HasBegun(name))
         {
             return false;
         }

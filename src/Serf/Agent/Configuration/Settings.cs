@@ -589,7 +589,8 @@ internal static class Settings
 
     public static readonly BoolSetting JoinNoSigners = new("join_no_signers", Joining)
     {
-        Help = "With a join token, do not take over the inviter's `run_signers`.",
+        Help = "With a join token, do not take over the inviter's `run_signers`. While the node has none of its own, "
+            + "commands and deploys leave it out, however it has joined. For containers.",
     };
 
     public static readonly NumberSetting RetryCountMax = new("retry_max_attempts", Joining)

@@ -4,7 +4,9 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Cluster;
 using Serf.Cluster.Kept;
+using Serf.Cluster.Members;
 using Serf.Cluster.Operations;
+using Serf.Cluster.Signing;
 using Serf.Host;
 using Serf.Hosts;
 using Serf.Primitives;
@@ -24,9 +26,22 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
     private TagChanges? _changes;
     private HeldTags _held = HeldTags.None;
     private KeptTagList _kept = new();
+    private bool _runsNoCommands;
 
     /// <summary>The tags without kept versions and the parts that clients hold. Only these are saved.</summary>
     public Tags Own { get; private set; } = node.Tags;
+
+    /// <summary>Adds or removes the <see cref="CommandsTag"/>. May be called before the node starts.</summary>
+    public void FollowSigners(Signers signers, Instant now)
+    {
+        // A server that merely lacks signers must fail a deploy.
+        bool runsNone = options.Get(Settings.JoinNoSigners) && signers.OfCommands.Count == 0;
+        if (runsNone != _runsNoCommands)
+        {
+            _runsNoCommands = runsNone;
+            Apply(Own, _held, static (_, _, _) => { }, now);
+        }
+    }
 
     /// <param name="failed">Called if the tags are refused, or if their announcement times out.</param>
     /// <param name="applied">Called with null once this node has the tags, or with why it has not.</param>
@@ -110,7 +125,7 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
                 $"agent: No room for the tags of kept events: all tags may have {KeptEntry.TagsSizeMax} bytes");
         }
 
-        if (!tags.AddTo(others).IsSameAs(node.Tags))
+        if (!Marked(tags.AddTo(others)).IsSameAs(node.Tags))
         {
             Apply(Own, _held, static (_, _, _) => { }, now);
         }
@@ -193,8 +208,18 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
         }
 
         (Own, _held) = (own, held);
-        node.BeginSetTags(_kept.AddTo(held.AddTo(own)), onCompleted, now);
+        Tags tags = Marked(_kept.AddTo(held.AddTo(own)));
+        if (_runsNoCommands && !CommandsTag.IsIn(tags))
+        {
+            log.Write(LogLevel.Warn, "agent: No room for the tag serf.commands, so commands and deploys fail here");
+        }
+
+        node.BeginSetTags(tags, onCompleted, now);
     }
+
+    // The tag never takes the room of others.
+    private Tags Marked(Tags tags) =>
+        _runsNoCommands && CommandsTag.AddTo(tags) is { } marked && KeptEntry.Fits(marked) ? marked : tags;
 
     private string? RefusalOf(Tags own, HeldTags held)
     {

@@ -141,6 +141,16 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
         }
     }
 
+    /// <param name="members">From <see cref="All"/>.</param>
+    public void MentionExempt(List<RpcMember> members)
+    {
+        if (ExemptAgents(members) is { Count: > 0 } exempt)
+        {
+            string list = VisibleText.Of(NameList.Of(exempt.ConvertAll(static member => member.Name)));
+            Hint.Write(context, $"these members run no commands (join_no_signers) and are left out: {list}");
+        }
+    }
+
     /// <inheritdoc cref="MissingHints.Write(CliContext, RpcClient, List{string}, string)"/>
     public void ExplainMissing(List<string> names, string? remedy) =>
         MissingHints.Write(context, client, names, remedy);

@@ -235,6 +235,11 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
                 Connect = () => Connect(context, SendFailure),
                 IsJson = isJson,
             };
+        if (rollout is null)
+        {
+            selection.MentionExempt(all);
+        }
+
         if (_dryRun.Value)
         {
             return new DryRun(context, isJson, request, _sign.Size)

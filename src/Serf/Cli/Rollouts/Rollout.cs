@@ -247,6 +247,7 @@ internal sealed class Rollout(
         List<RpcMember> selected = selection.Select(_options.Name, _options.IsQuery);
         selection.WarnOfPartialMatches(selected);
         List<RpcMember> members = selection.All();
+        selection.MentionExempt(members);
         _options = flags.AddTo(_options, members) with
         {
             Expectation = expectation,

@@ -52,6 +52,23 @@ public sealed class AlarmRulesTests
         Assert.Empty(Alarms());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_node_without_commands_is_in_the_alarms_of_events_only(bool isCommand)
+    {
+        RecordSummary batch = isCommand ? Batch(2) with { Key = RecordProbe.Commands } : Batch(2);
+        Node("web1", batch);
+        Node("web2", batch with { State = RecordState.Failed, Failure = "exit status 3" });
+        Node("web3");
+        Assert.Equal(2, Alarms().Count);
+
+        _members[1] = _members[1] with { Tags = CommandsTag.AddTo(_members[1].Tags) };
+        _members[2] = _members[2] with { Tags = CommandsTag.AddTo(_members[2].Tags) };
+
+        Assert.Equal(isCommand ? 0 : 2, Alarms().Count);
+    }
+
     [Fact]
     public void A_stopped_command_is_no_failure_and_a_stopped_deploy_is_called_so()
     {
