@@ -138,6 +138,14 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
         }
 
         List<RpcMember> selected = _members.FindAll(selection.Matches);
+
+        // The next deploy of a new name would take over the filter of this attempt.
+        if (selected.Count == 0 && selection.ExemptAgents(_members) is [_, ..] exempt)
+        {
+            throw new RolloutRefusedException(
+                $"only members that run no commands match: {NameList.Of(exempt.ConvertAll(NameOf))}. Nothing was sent");
+        }
+
         PlacementReview placement = new(reporter, version);
         placement.CheckSpareCopies(_members);
         if (!wanted.Details.IsRollback)

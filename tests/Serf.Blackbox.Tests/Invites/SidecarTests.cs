@@ -61,7 +61,7 @@ public sealed class SidecarTests : InviteTest
         StartBoth("-tag=role=app");
 
         Machine.Fail(_web.Cli("run", Sign, "-tag=role=app", "true"), LeftOut);
-        Machine.Fail(_web.Cli("deploy", Sign, "-tag=role=app", "app", "v1", "--", "true"), LeftOut);
+        Machine.Fail(_web.Cli("deploy", Sign, "-tag=role=app", "app", "v1", "--", "true"), "side. Nothing was sent");
 
         _web.Run("deploy", Sign, "app", "v1", "--", "true");
         AssertRefused(_web.Cli("run", Sign, "-node=web1,side", "true"));
