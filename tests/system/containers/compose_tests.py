@@ -1,9 +1,10 @@
 """The Compose files of dist, through docker-compose and podman's socket."""
 import contextlib
+import json
 import os
 
-from engine import (KEY, ROOT, ROTATION, WORK, attempt, check, check_rotated, check_undivided, configure, inspect,
-                    is_healthy, members, podman, run, server)
+from engine import (KEY, ROOT, ROTATION, WORK, attempt, check, check_left_out, check_rotated, check_undivided,
+                    configure, inspect, is_healthy, members, podman, run, server)
 from harness import wait_for
 
 COMPOSE = ["docker-compose", "-f", ROOT / "dist/compose.yaml"]
@@ -47,6 +48,7 @@ def compose() -> None:
         names = up(3)
         check("Encrypted: true" in podman("logs", names[0]), "the gossip is not encrypted")
         configure_all(names, "v1")
+        check_left_out(names[0])
         configure_all(scale(6), "v2")
         configure_all(scale(2), "v3")
 
@@ -136,6 +138,7 @@ def compose_sidecar() -> None:
     with service():
         run(*SIDECAR, "up", "-d", "--no-build")
         deliver("v2")
+        check_left_out(serf)
         stranger = attempt("podman", "exec", app, "wget", "-q", "-O", "-", "http://sidecar:7374/v1/members")
         check("401" in stranger.stderr, f"the sidecar does not ask for its token: {stranger.stderr}")
 
@@ -155,4 +158,26 @@ def compose_sidecar() -> None:
             print(f"  events and jobs arrive after a restart and a crash of {name}")
 
 
-TESTS = [compose, compose_kept, compose_rotation, compose_sidecar]
+def compose_stop() -> None:
+    """The sidecar takes a job that the application sends long after its stop signal."""
+    app = "serf-sidecar-app-1"
+    script = """
+        finish() {
+            sleep 15
+            exec wget -O - --header "Authorization: Bearer sesame" --post-data=last http://sidecar:7374/v1/event/work
+        }
+        trap finish INT TERM
+        echo started
+        while sleep 1; do :; done
+    """
+    override = WORK / "slow-stop.json"
+    override.write_text(json.dumps({"services": {"app": {"command": [script]}}}))
+    with service():
+        run(*SIDECAR, "-f", override, "up", "-d", "--no-build")
+        wait_for("both run", lambda: is_healthy("serf-sidecar-sidecar-1") and "started" in podman("logs", app))
+        run(*SIDECAR, "-f", override, "stop", "--timeout=60")
+        check(inspect(app, ".State.ExitCode") == "0", "the application could not send its last job")
+        check(not podman("ps", "-q"), "a container still runs")
+
+
+TESTS = [compose, compose_kept, compose_rotation, compose_sidecar, compose_stop]

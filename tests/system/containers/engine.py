@@ -68,6 +68,13 @@ def check_undivided(containers: list[str]) -> None:
         check(UNDECRYPTED not in podman("logs", container), f"{container} has lacked a key")
 
 
+def check_left_out(container: str) -> None:
+    """A command would leave out every live member."""
+    result = attempt("podman", "exec", container, "serf", "run", "-n", "-dry-run", "true")
+    named = set(", ".join(re.findall(r"are left out: (.*)", result.stderr)).split(", "))
+    check(named >= members(container, "alive"), f"a command is for containers: {result.stdout}{result.stderr}")
+
+
 def check_rotated(container: str) -> None:
     """The cluster has only the new key, and refuses the old one."""
     keys = json.loads(podman("exec", container, "serf", "keys", "-list", "-format=json"))["keys"]

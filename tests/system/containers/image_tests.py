@@ -120,6 +120,38 @@ def join_token() -> None:
     check(third.returncode == 1 and "token" in third.stderr, f"a used token: code {third.returncode}, {third.stderr}")
 
 
+def beside_server() -> None:
+    """A container with join_no_signers, running or killed, does not stop the deploy that removes a person."""
+    podman("run", "-d", "--network=test", "--name=server", "--hostname=server", "--entrypoint=sh", "serf", "-ec", """
+        for name in anna bob; do serf keygen -sign=$name.key >$name.pub; done
+        echo "anna:$(cat anna.pub)" >team
+        serf init -dir=/data/node -signer=anna.pub -signer=bob.pub
+        exec serf agent -config-dir=/data/node
+    """)
+    serf = ["podman", "exec", "--env=SERF_RPC_ADDR=unix:///data/node/serf.sock", "server", "serf"]
+
+    def expect(code: int, text: str, *words: str) -> None:
+        result = attempt(*serf, *words)
+        output = result.stdout + result.stderr
+        check(result.returncode == code and text in output, f"{words}: code {result.returncode}, {output}")
+
+    run(*serf, "wait", "-ready")
+    podman("run", "-d", "--network=test", "--name=app", "--hostname=app", "--env=SERF_AGENT_JOIN_NO_SIGNERS=true",
+           f"--env=SERF_JOIN_TOKEN={run(*serf, 'invite')}", "serf")
+    run(*serf, "wait", "-alive=2")
+    expect(0, "left out: app", "run", "-sign=bob.key", "true")
+    expect(1, "run_signers is not set", "run", "-sign=bob.key", "-node=app", "true")
+
+    deploy = ["deploy", "-sign=anna.key", "-file=team", "team"]
+    command = ["--", "serf", "init", "-dir=/data/node", "-only-signers=team"]
+    expect(0, "left out: app", *deploy, "v1", *command)
+    expect(1, "give your public key", "run", "-sign=bob.key", "true")
+
+    podman("kill", "app")
+    expect(0, "left out: app", *deploy, "v2", *command)
+    expect(0, "v2", "kept")
+
+
 def other_targets() -> None:
     """There is no registry here, so the program replaces the build stage, and busybox replaces Alpine."""
     (WORK / "build/build/out/texts").mkdir(parents=True)
@@ -142,4 +174,4 @@ def other_targets() -> None:
         check(target in members("first", "left"), f"{target} has not left")
 
 
-TESTS = [start_together, health, restart, stop, run_lines, join_token, other_targets]
+TESTS = [start_together, health, restart, stop, run_lines, join_token, beside_server, other_targets]

@@ -8,8 +8,8 @@ import time
 
 import yaml
 
-from engine import (KEY, ROOT, ROTATION, UNDECRYPTED, WORK, attempt, check, check_rotated, check_undivided, configure,
-                    join_times, members, podman, run, server)
+from engine import (KEY, ROOT, ROTATION, UNDECRYPTED, WORK, attempt, check, check_left_out, check_rotated,
+                    check_undivided, configure, join_times, members, podman, run, server)
 from harness import wait_for
 from kubelet import Pod, set_secret
 
@@ -101,6 +101,7 @@ def pod_readiness() -> None:
     for pod in (first, right):
         pod.await_ready()
     check_undivided([first.agent, right.agent])
+    check_left_out(first.agent)
 
     set_secret(ROTATION[-1])
     wrong = web("web-b").start()
