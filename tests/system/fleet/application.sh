@@ -70,8 +70,10 @@ check 'other users get neither its key nor the socket' \
 
 say "cron sends with the key"
 add_cron web1
+count_jobs='serf history -name=myapp.mail | grep -c "by web.: ok"'
+before=$(inside "$count_jobs")
 block docs/recipes.md signed.cron | sed 's/^0/*/; s|$| >/dev/null 2>>/tmp/warnings|' >"$directory/web1/etc/cron.d/digest"
-await_cron 'its job has run' 'serf history -name=myapp.mail -format=json | grep "digest from myapp"'
+await_cron 'its job has run' "[ \$($count_jobs) -gt $before ]"
 check 'it has printed no warning' 'rm /etc/cron.d/digest && cat /tmp/warnings && [ ! -s /tmp/warnings ]'
 
 say "People come and go"
