@@ -1,3 +1,4 @@
+import functools
 import os
 import socket
 import struct
@@ -113,11 +114,21 @@ class Serf:
             self.waiting.append(unpack(self.read))
         elif header["Error"]:
             self.close()
+            if header["Error"] == "every node would refuse it: it is not signed":
+                header["Error"] += ". Open the name with 'serf init -allow-unsigned=NAME', or use 'serf event -sign=KEY'"
             raise RuntimeError(header["Error"])
         return header["Seq"]
 
+    @functools.cached_property
+    def is_native(self):
+        return self.call("stats")["runtime"]["version"].startswith("dotnet")
+
     def call(self, command, body=None):
         """Sends a command and returns the body of its reply. After an error, open a new connection."""
+        if command == "event" and self.is_native:
+            # Only the reply to this command can have a warning.
+            self.call("publish", body)
+            return None
         number = self.send(command, body)
         while self.receive() != number:
             pass

@@ -81,22 +81,29 @@ internal sealed partial class SerfNode
 
     /// <summary>Finds the nodes that may have a handler for an event, and do not accept it now.</summary>
     /// <inheritdoc cref="RefusalByAll" path="/param"/>
+    /// <param name="lifetime">The seconds until the event expires; 0 for never.</param>
     /// <returns>A warning for the sender; null if no such node is known.</returns>
-    public string? RefusalBySome(ByteString wireName, EventTarget? target, Instant now)
+    public string? RefusalBySome(ByteString wireName, EventTarget? target, Instant now, uint lifetime = 0)
     {
         ByteString name = EventTarget.NameIn(Signature.TakeFrom(wireName, out Signature? signature));
         (ByteString Member, string Reason)? first = null;
         int count = 0;
         foreach ((ByteString member, SignerSummary signers) in Recipients(target, countsThisNode: true, now))
         {
-            if (!OwnSigners.IsProtectedOn(signers, name))
+            bool isProtected = OwnSigners.IsProtectedOn(signers, name);
+            if (!isProtected && lifetime == 0)
             {
                 continue;
             }
 
             long? clock = member == Name ? _node.WallTime : Health.ClockOf(member, now);
-            if (RefusalBy(signers, name, signature, clock is { } time ? [time] : []) is { } reason
-                && MayRun(member, name))
+            string? reason = isProtected ? RefusalBy(signers, name, signature, clock is { } time ? [time] : []) : null;
+            if (lifetime > 0 && clock > _node.WallTime + (lifetime * 1000L))
+            {
+                reason ??= WrongClock.OfExpiry(_node.WallTime - clock.Value);
+            }
+
+            if (reason is not null && MayRun(member, name))
             {
                 first ??= (member, reason);
                 count++;

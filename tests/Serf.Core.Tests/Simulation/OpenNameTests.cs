@@ -74,6 +74,36 @@ public sealed class OpenNameTests
     }
 
     [Fact]
+    public void A_job_waits_while_only_a_member_without_a_handler_has_opened_its_name()
+    {
+        _sidecar.OpenNames.Add("mail");
+        _sidecar.Agent!.Reload();
+        UserEvent job = _jobs.SendUnsigned(_sidecar, SignedJobs.Queue);
+        _cluster.Run(60);
+        JobInfo waiting = Assert.Single(_sidecar.Agent.Host.Serf.Jobs.List(SignedJobs.Queue, JobPhase.Waiting, 2));
+        Assert.Contains("-allow-unsigned", waiting.State.Reason.ToString(), StringComparison.Ordinal);
+
+        Open("mail");
+
+        Assert.Equal(1, _jobs.SuccessCountOf(job));
+    }
+
+    [Theory]
+    [InlineData(300, true)]
+    [InlineData(7200, false)]
+    public void A_sender_whose_clock_is_an_hour_behind_is_warned_of_an_earlier_expiry(uint lifetime, bool isWarned)
+    {
+        _cluster.Machines.ForEach(static machine => machine.SignedNames.Clear());
+        _cluster.Machines.ForEach(static machine => machine.Agent!.Reload());
+        _sidecar.Skew -= 3_600_000;
+        _cluster.Run(30);
+
+        string? warning = _sidecar.Agent!.Host.Serf.RefusalBySome(SignedJobs.Queue, target: null, _sidecar.Agent.Now, lifetime);
+
+        Assert.Matches(isWarned ? "1h0m0s behind" : "^$", warning ?? "");
+    }
+
+    [Fact]
     public void A_refused_job_can_be_retried_once_its_name_is_open()
     {
         UserEvent job = _jobs.SendUnsigned(_sidecar, SignedJobs.Queue);

@@ -18,6 +18,9 @@ internal static class CommandsTag
     /// <summary>Commands and deploys leave this member out, unless they name it.</summary>
     public static bool RunsNone(Tags? tags) => IsIn(tags) || EmbeddedTag.IsIn(tags);
 
+    public static Tags RemoveFrom(Tags tags) =>
+        IsIn(tags) ? Tags.From(Array.FindAll(tags.Entries.ToArray(), static tag => !tag.Key.Equals(Key))) : tags;
+
     public static Tags AddTo(Tags tags) =>
         Tags.From([.. tags.Entries, KeyValuePair.Create(ByteString.Copy(Key), ByteString.Copy("none"u8))]);
 }

@@ -197,6 +197,10 @@ internal sealed class Signers
     public bool IsProtectedOn(SignerSummary member, ByteString name) =>
         KnownOf(member) is { } signers ? signers.Of(name) is not null : member.HasWidest;
 
+    /// <returns>The entry that opens the name; null if it is protected, or has no entry.</returns>
+    public string? EntryThatOpens(ByteString name) =>
+        Of(name) is null ? OpenNames.FindLast(entry => Matches(entry, name.ToString())) : null;
+
     /// <summary>Tells what a node with these signers would say of a key. It does not verify the signature.</summary>
     /// <returns>Null if the name needs no signature, or the key is listed for it.</returns>
     public string? RejectionOfKey(ByteString name, Signature? signature)

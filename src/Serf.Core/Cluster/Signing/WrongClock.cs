@@ -8,6 +8,7 @@ namespace Serf.Cluster.Signing;
 internal static class WrongClock
 {
     public const string Prefix = "the signer's clock ";
+    public const string Advice = "Correct the wrong one";
 
     /// <param name="clocks">The times of the nodes, in milliseconds since 1970.</param>
     /// <returns>The reason; null if the signature is valid at one of the times, or if there is none.</returns>
@@ -26,8 +27,13 @@ internal static class WrongClock
             nearest = nearest is { } other && Math.Abs(other) <= Math.Abs(offset) ? other : offset;
         }
 
-        return nearest is { } lead ? $"{Prefix}seems {Describe(lead)} those of the nodes. Correct the wrong one" : null;
+        return nearest is { } lead ? $"{Prefix}seems {Describe(lead)} those of the nodes. {Advice}" : null;
     }
+
+    /// <summary>The same for an event that has expired by another clock when it is sent.</summary>
+    /// <param name="lead">Milliseconds that the agent's clock is ahead of that one.</param>
+    public static string OfExpiry(long lead) =>
+        $"it has expired there, because the agent's clock seems {Describe(lead)} theirs. {Advice}";
 
     /// <param name="offset">Milliseconds that one clock is ahead of another.</param>
     /// <returns>Such as "1h0m0s behind".</returns>

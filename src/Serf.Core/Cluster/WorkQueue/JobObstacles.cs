@@ -29,6 +29,11 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
             return $"no worker matches {target}";
         }
 
+        if (job.Event.Signature is null && (IsWorker(job) || OtherWorkers(job).Count > 0) && NeedsSignature(job))
+        {
+            return "no live worker takes it without a signature; see 'serf init -allow-unsigned'";
+        }
+
         if (HasExpiredSignature(job) && SignatureLimit.IsRenewable(job.Event))
         {
             return NeedsRenewal;

@@ -1,11 +1,10 @@
-using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 
 namespace Serf.Cluster.WorkQueue;
 
 /// <summary>
-/// Keeps an unsigned job from the workers that would refuse it, while another would run it. Workers differ while a
-/// name is being opened, and those before release 1.23 cannot open it (<c>docs/protocol/queue.md#unsigned-jobs</c>).
+/// Keeps an unsigned job from the workers that would refuse it, while a member has opened its name. A worker may
+/// have missed the opening, and one before release 1.23 cannot follow (<c>docs/protocol/queue.md#unsigned-jobs</c>).
 /// </summary>
 internal sealed class UnsignedJobs(NodeContext node, QueuePeers peers)
 {
@@ -18,36 +17,29 @@ internal sealed class UnsignedJobs(NodeContext node, QueuePeers peers)
             return false;
         }
 
-        bool hasOther = false;
+        // Any member counts, because a node that has restarted does not know the workers that are down.
+        bool isOpened = false;
         foreach (QueuePeer other in peers.Known)
         {
-            if (!IsWorker(other, job) || Refuses(other, job))
+            if (!(other.IsAlive || other.Member.IsExpected) || Refuses(other, job))
             {
                 continue;
             }
 
             // After a failure, it would leave the job to the worker that is not allowed to take it.
-            if (!other.Member.Release.KnowsOpenNames)
+            if (!other.Member.Release.KnowsOpenNames && other.Hello?.Find(job.Queue.Name) is not null)
             {
                 return false;
             }
 
-            hasOther = true;
+            Signers? signers = other == peers.Self ? OwnSigners : OwnSigners.KnownOf(other.Member.Signers);
+            isOpened |= signers?.EntryThatOpens(job.Event.Name) is not null;
         }
 
-        return hasOther;
+        return isOpened;
     }
 
     private bool Refuses(QueuePeer worker, Job job) => worker == peers.Self
         ? OwnSigners.Of(job.Event.Name) is not null
         : OwnSigners.IsProtectedOn(worker.Member.Signers, job.Event.Name);
-
-    // A worker that restarts still counts. Otherwise the others would fail the whole queue meanwhile.
-    private bool IsWorker(QueuePeer peer, Job job)
-    {
-        ClusterMember member = peer.Member;
-        bool hasHandler = peer == peers.Self ? job.Queue.HasOwnHandler : peer.Hello?.Find(job.Queue.Name) is not null;
-        return hasHandler && (peer.IsAlive || member.IsExpected)
-            && job.Event.Target?.Selects(member.Name, member.Tags) != false;
-    }
 }

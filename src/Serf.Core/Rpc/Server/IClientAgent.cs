@@ -104,8 +104,8 @@ internal interface IClientAgent
     /// <inheritdoc cref="SerfNode.RefusalByAll"/>
     string? RefusalByAll(ByteString wireName, EventTarget? target, bool isQuery = false) => null;
 
-    /// <inheritdoc cref="SerfNode.RefusalBySome"/>
-    string? RefusalBySome(ByteString wireName, EventTarget? target) => null;
+    /// <summary>See <see cref="SerfNode.RefusalBySome"/>.</summary>
+    string? RefusalBySome(EventRequest request) => null;
 
     /// <summary>Null if the agent has no event store.</summary>
     IJobClients? JobClients => null;

@@ -209,7 +209,7 @@ internal sealed partial class RpcSession
         }
 
         ulong sequence = _header.Sequence;
-        string? warning = request.IsChecked ? _agent.RefusalBySome(request.Name, request.Target) : null;
+        string? warning = request.IsChecked ? _agent.RefusalBySome(request) : null;
         HoldFiles(request.Target);
         _agent.Publish(request, (id, rejection) =>
         {

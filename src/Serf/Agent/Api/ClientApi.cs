@@ -96,8 +96,8 @@ internal sealed class ClientApi(
             ? refusal
             : null;
 
-    string? IClientAgent.RefusalBySome(ByteString wireName, EventTarget? target) =>
-        _node.RefusalBySome(wireName, target, MonotonicClock.Now);
+    string? IClientAgent.RefusalBySome(EventRequest request) =>
+        _node.RefusalBySome(request.Name, request.Target, MonotonicClock.Now, request.Lifetime);
 
     void IClientAgent.Reload(Action<ReloadReply, Instant> onCompleted) =>
         reloads.Add(onCompleted, MonotonicClock.Now);

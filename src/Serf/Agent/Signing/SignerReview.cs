@@ -151,7 +151,7 @@ internal sealed class SignerReview(AgentOptions options)
                 if (HandlerRule.Parse(specification, setting == Settings.EventWorkers).Any(rule =>
                     !rule.Filter.Type.StartsWith("member-", StringComparison.Ordinal)
                     && _signers.Of(rule.Filter.Name) is null
-                    && !_signers.OpenNames.Exists(open => Signers.Matches(open, rule.Filter.Name.ToString()))))
+                    && _signers.EntryThatOpens(rule.Filter.Name) is null))
                 {
                     _warnings.Add(
                         $"The event handler {GoText.Quote(specification)} accepts unsigned events: "

@@ -36,7 +36,7 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
     {
         // A server that merely lacks signers must fail a deploy.
         bool runsNone = options.Get(Settings.JoinNoSigners) && signers.OfCommands.Count == 0;
-        if (runsNone != _runsNoCommands)
+        if (runsNone != _runsNoCommands || CommandsTag.IsIn(Own))
         {
             _runsNoCommands = runsNone;
             Apply(Own, _held, static (_, _, _) => { }, now);
@@ -209,6 +209,11 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
 
         (Own, _held) = (own, held);
         Tags tags = Marked(_kept.AddTo(held.AddTo(own)));
+        if (!_runsNoCommands && CommandsTag.IsIn(own))
+        {
+            log.Write(LogLevel.Warn, "agent: Ignoring the tag serf.commands, which only join_no_signers sets");
+        }
+
         if (_runsNoCommands && !CommandsTag.IsIn(tags))
         {
             log.Write(LogLevel.Warn, "agent: No room for the tag serf.commands, so commands and deploys fail here");
@@ -217,9 +222,17 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
         node.BeginSetTags(tags, onCompleted, now);
     }
 
-    // The tag never takes the room of others.
-    private Tags Marked(Tags tags) =>
-        _runsNoCommands && CommandsTag.AddTo(tags) is { } marked && KeptEntry.Fits(marked) ? marked : tags;
+    private Tags Marked(Tags tags)
+    {
+        // With a copy of the tag, a server would miss the deploy that removes a person.
+        if (!_runsNoCommands)
+        {
+            return CommandsTag.RemoveFrom(tags);
+        }
+
+        // The tag never takes the room of others.
+        return CommandsTag.AddTo(tags) is { } marked && KeptEntry.Fits(marked) ? marked : tags;
+    }
 
     private string? RefusalOf(Tags own, HeldTags held)
     {

@@ -548,7 +548,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     private string? Send(CliContext context, EventRequest request, bool wantsId)
     {
         RpcClient client = SharedClient(context, "Error sending event: ");
-        if (!wantsId && request.Target is null && !_sign.DependsOnClocks(client, request.Name))
+        if (!wantsId && request.Target is null && !_sign.DependsOnClocks(client, request))
         {
             _sign.Send(client, request);
             _sign.WarnOfRefusals(context, client, request);

@@ -180,7 +180,7 @@ internal sealed class LineSender(
         return _lines.Count > _openCount;
     }
 
-    private bool WantsId => Waiter is not null || (_dependsOnClocks ??= sign.DependsOnClocks(client, template.Name));
+    private bool WantsId => Waiter is not null || (_dependsOnClocks ??= sign.DependsOnClocks(client, template));
 
     private void Enqueue(Line line)
     {

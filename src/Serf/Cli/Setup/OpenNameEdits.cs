@@ -4,7 +4,9 @@ using System.Linq;
 using Serf.Agent.Configuration;
 using Serf.Agent.Invites;
 using Serf.Agent.Signing;
+using Serf.Cli.Client;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -92,10 +94,39 @@ internal sealed class OpenNameEdits(List<string> opened, List<string> closed, Cl
 
         string names = string.Join(", ", signers.OpenNames.ConvertAll(static name => GoText.Quote(name)));
         context.Output.Write($"Open names, which any member may send without a signature: {names}\n");
-        context.Output.Write(handlers.Count == 0
-            ? "No handler of this node runs for them yet.\n"
-            : $"Any member can start these handlers here with any payload{(isRoot ? ", as root" : "")}:\n");
-        handlers.ForEach(handler => context.Output.Write($"  {VisibleText.Of(handler)}\n"));
+        if (handlers.Count > 0)
+        {
+            string user = isRoot ? ", as root" : "";
+            context.Output.Write($"Any member can start these handlers here with any payload{user}:\n");
+            handlers.ForEach(handler => context.Output.Write($"  {VisibleText.Of(handler)}\n"));
+        }
+
+        foreach (string name in signers.OpenNames)
+        {
+            if (OpenHandlersOf(after, new([new(name, [Signers.Unsigned])])).Count == 0)
+            {
+                context.Output.Write($"No handler of this node runs for {GoText.Quote(name)} yet.\n");
+            }
+        }
+    }
+
+    /// <param name="agent">Null if none runs.</param>
+    public void WarnOfEarlierReleases(RpcClient? agent)
+    {
+        if (agent is null || opened.TrueForAll(static name => name.Length == 0))
+        {
+            return;
+        }
+
+        List<ByteString> earlier = agent.MembersOfCluster()
+            .FindAll(static one => one.Status == "alive" || one.IsExpected)
+            .FindAll(static one => ProgramRelease.Parse(one.Release ?? "") is { IsKnown: true, KnowsOpenNames: false })
+            .ConvertAll(static one => one.Name);
+        if (earlier.Count > 0)
+        {
+            context.Error.Write($"Warning: open names need release 1.23 on {VisibleText.Of(NameList.Of(earlier))}. "
+                + "Until then, send through other nodes: HTTP there accepts jobs that then fail\n");
+        }
     }
 
     // Lists, handlers, filters and flags are slips. A configuration file can still open such a name.
@@ -138,7 +169,7 @@ internal sealed class OpenNameEdits(List<string> opened, List<string> closed, Cl
         AgentConfig all = new();
         all.Merge(own);
         all.Merge(others);
-        if (EntryThatOpens(name, new(all.Get(Settings.Signers))) is not { } entry)
+        if (new Signers(all.Get(Settings.Signers)).EntryThatOpens(ByteString.FromText(name)) is not { } entry)
         {
             return;
         }
@@ -150,10 +181,6 @@ internal sealed class OpenNameEdits(List<string> opened, List<string> closed, Cl
             + $"{GoText.Quote(entry)}{remedy}. Nothing was changed");
     }
 
-    private static string? EntryThatOpens(string name, Signers signers) => signers.Of(ByteString.FromText(name)) is null
-        ? signers.OpenNames.FindLast(entry => Signers.Matches(entry, name))
-        : null;
-
     private static List<string> OpenHandlersOf(AgentConfig config, Signers signers)
     {
         return
@@ -163,7 +190,7 @@ internal sealed class OpenNameEdits(List<string> opened, List<string> closed, Cl
         ];
 
         bool IsOpen(HandlerRule rule) => !rule.Filter.IsForMembers
-            && (rule.Filter.Name.IsEmpty || EntryThatOpens(rule.Filter.Name.ToString(), signers) is not null);
+            && (rule.Filter.Name.IsEmpty || signers.EntryThatOpens(rule.Filter.Name) is not null);
     }
 
     private void ReportClosed(string name, Signers signers, bool wasOpen)

@@ -139,13 +139,15 @@ internal sealed class SignFlag(FlagSet flags)
         }
     }
 
-    /// <summary>Some node compares the signature with its clock. See <see cref="WarnOfClock"/>.</summary>
-    public bool DependsOnClocks(RpcClient client, ByteString name) => _key is not null && NeedOf(client).Covers(name);
+    /// <summary>A wrong clock could keep the event from running. See <see cref="WarnOfClock"/>.</summary>
+    public bool DependsOnClocks(RpcClient client, EventRequest request) =>
+        (_key is not null && NeedOf(client).Covers(request.Name))
+        || (request.Lifetime > 0 && NeedOf(client).HasWrongClocks);
 
     /// <summary>Passes on, once, what only the agent can know. <see cref="WarnOfRefusals"/> says the rest.</summary>
     public void WarnOfClock(CliContext context, PublishReply reply)
     {
-        if (!_hasWarnedOfClock && reply.Warning?.Contains(WrongClock.Prefix, StringComparison.Ordinal) == true)
+        if (!_hasWarnedOfClock && reply.Warning?.EndsWith(WrongClock.Advice, StringComparison.Ordinal) == true)
         {
             _hasWarnedOfClock = true;
             context.Error.Write($"Warning: {VisibleText.Of(reply.Warning)}\n");

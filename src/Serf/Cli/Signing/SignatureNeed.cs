@@ -31,6 +31,7 @@ internal sealed class SignatureNeed
         _allOwn = [.. entries.SelectMany(static entry => entry.Value).Where(IsSigner).Select(Signer.Of)];
         Tags? members = stats.Find(static section => section.Key == RpcNames.MemberSigners).Value;
         _namesOfMembers = members?["names"u8].ToString();
+        HasWrongClocks = stats.Exists(static section => section.Key == RpcNames.ClockErrors);
         OwnName = stats.Find(static section => section.Key == "agent").Value?["name"u8] ?? default;
         Tags store = stats.Find(static section => section.Key == "event_store").Value ?? Tags.Empty;
         if (GoDuration.TryParse(store[ByteString.FromText(RpcNames.StoreAge).Span].ToString(), out TimeSpan age, out _))
@@ -40,6 +41,8 @@ internal sealed class SignatureNeed
     }
 
     public ByteString OwnName { get; }
+
+    public bool HasWrongClocks { get; }
 
     /// <summary>How long the agent keeps events; the default if it has no store, or a release before 1.22.</summary>
     public TimeSpan StoreAge { get; } = TimeSpan.FromDays(7);

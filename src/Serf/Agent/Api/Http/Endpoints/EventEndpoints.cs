@@ -162,7 +162,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
         };
         agent.Publish(order, (id, rejected) =>
         {
-            string sent = ReceiptOf(id, wait == TimeSpan.Zero ? agent.RefusalBySome(name, target) : null);
+            string sent = ReceiptOf(id, wait == TimeSpan.Zero ? agent.RefusalBySome(order) : null);
             if (rejected is not null)
             {
                 request.Session.Reject(HttpError.Of(rejected));
