@@ -22,6 +22,8 @@ run() {
 {
     run Serf.Library.Tests 8
     run Serf.Fuzz.Tests default
+    # None of these is long, and a run without tests fails.
+    [ "$filter" = Category=Long ] || run Serf.Compare.Tests default
 } &
 run Serf.Tests default
 run Serf.Core.Tests default

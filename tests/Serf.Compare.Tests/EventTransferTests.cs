@@ -6,7 +6,7 @@ using Serf.Rpc.Protocol;
 using Serf.Wire.Codec;
 using Xunit;
 
-namespace Serf.Core.Tests.Compare;
+namespace Serf.Compare.Tests;
 
 public sealed class EventTransferTests
 {

@@ -2,7 +2,7 @@ using System;
 using Serf.Compare.Report;
 using Xunit;
 
-namespace Serf.Core.Tests.Compare;
+namespace Serf.Compare.Tests;
 
 public sealed class TableTests
 {
