@@ -85,7 +85,7 @@ public enum JobStatus
     /// <summary>A run has succeeded.</summary>
     Succeeded,
 
-    /// <summary>All attempts have failed. The queue keeps the job for a retry.</summary>
+    /// <summary>All attempts have failed, or one was fatal. The queue keeps the job for a retry.</summary>
     Failed,
 
     /// <summary>Somebody has canceled the job, or deleted its queue.</summary>

@@ -13,5 +13,6 @@ public interface IClusterEventHandler
     /// node has failed.
     /// </param>
     /// <returns>A task that ends when the event has been handled.</returns>
+    /// <exception cref="FatalHandlerException">The event is bad, and gets no automatic retry.</exception>
     ValueTask HandleAsync(ClusterEvent received, CancellationToken cancel);
 }

@@ -13,5 +13,6 @@ public interface IClusterJobHandler
     /// run is no success, even if the handler returns.
     /// </param>
     /// <returns>A task that ends when the job is done.</returns>
+    /// <exception cref="FatalHandlerException">The job is bad, and gets no automatic retry.</exception>
     ValueTask HandleAsync(ClusterJob job, CancellationToken cancel);
 }

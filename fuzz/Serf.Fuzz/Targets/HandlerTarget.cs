@@ -20,6 +20,7 @@ internal sealed class HandlerTarget : FuzzTarget
         "uptime", "*=a=b", "user:deploy=./d.sh x=y", "member-join,member-leave,query=x", "query:load=uptime", "=x",
         "user:,query:=", "member-failed,member-update,member-reap,user,*=", "bogus=x", "user,=x", "user:a:b,c=d",
         "user:\u00e9=\u00e9", "", "one:video,timeout:1h,retries:2,concurrency:3=x", "user,no-repeat=x", "timeout:=",
+        "user,fatal:65=x",
     ];
 
     private static readonly string[] _words =
@@ -72,7 +73,7 @@ internal sealed class HandlerTarget : FuzzTarget
 
     // The reference parser knows only the words of HashiCorp Serf.
     private static bool IsExtension(string word) =>
-        word.Split(':')[0] is "one" or "no-repeat" or "timeout" or "retries" or "concurrency";
+        word.Split(':')[0] is "one" or "no-repeat" or "timeout" or "retries" or "concurrency" or "prefetch" or "fatal";
 
     private static void RunExtended(string specification, string command)
     {

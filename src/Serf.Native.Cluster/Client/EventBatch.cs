@@ -75,14 +75,14 @@ internal sealed class EventBatch(AgentConnection connection, EventQueue queue, W
 
     /// <summary>Ends the run for the agent, unless that has happened.</summary>
     /// <param name="failure">Null, or why the last event has failed.</param>
-    public void Answer(string? failure)
+    public void Answer(string? failure, bool isFatal = false)
     {
         lock (_lock)
         {
             if (!_isAnswered)
             {
                 (_isAnswered, _isCut) = (true, true);
-                Send(new() { Failure = failure ?? "", Releases = failure == EventQueue.Stopped });
+                Send(new() { Failure = failure ?? "", IsFatal = isFatal, Releases = failure == EventQueue.Stopped });
             }
         }
     }
@@ -103,7 +103,7 @@ internal sealed class EventBatch(AgentConnection connection, EventQueue queue, W
         string? failure = FailureOf(run);
         if (failure is not null || _canceled.IsCancellationRequested)
         {
-            End(failure);
+            End(failure, run.IsFatal);
             return;
         }
 
@@ -133,10 +133,10 @@ internal sealed class EventBatch(AgentConnection connection, EventQueue queue, W
         }
     }
 
-    private void End(string? failure)
+    private void End(string? failure, bool isFatal = false)
     {
         _timer?.Dispose();
-        Answer(failure);
+        Answer(failure, isFatal);
         _ended.SetResult();
     }
 

@@ -213,11 +213,11 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
                 while (TryTake(out Item item))
                 {
                     long start = feed.Time.GetTimestamp();
-                    string? failure = item.Cancel.CanBeCanceled || Options == default
+                    HandlerRun run = item.Cancel.CanBeCanceled || Options == default
                         ? await RunAsync(handler, item, stop.Token).ConfigureAwait(false)
                         : await RunWithOptionsAsync(handler, item, stop.Token).ConfigureAwait(false);
-                    Interlocked.Add(ref _unhandledCount, item.Event.IsGap || failure == Stopped ? 0 : -1);
-                    item.Ended?.Invoke(new HandlerRun(this, failure, feed.Time.GetElapsedTime(start)));
+                    Interlocked.Add(ref _unhandledCount, item.Event.IsGap || run.Failure == Stopped ? 0 : -1);
+                    item.Ended?.Invoke(run with { Duration = feed.Time.GetElapsedTime(start) });
                     Interlocked.Decrement(ref _unfinishedCount);
                 }
             }
@@ -228,22 +228,22 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
         }
     }
 
-    private async ValueTask<string?> RunWithOptionsAsync(
+    private async ValueTask<HandlerRun> RunWithOptionsAsync(
         Func<ClusterEvent, CancellationToken, ValueTask> handler, Item item, CancellationToken stop)
     {
         TimeSpan timeout = Options.Timeout ?? Timeout.InfiniteTimeSpan;
         for (int retryCount = 0; ; retryCount++)
         {
             using CancellationTokenSource limit = new(timeout, feed.Time);
-            string? failure = await RunAsync(handler, item with { Cancel = limit.Token }, stop).ConfigureAwait(false);
-            if (failure != Stopped && limit.IsCancellationRequested)
+            HandlerRun run = await RunAsync(handler, item with { Cancel = limit.Token }, stop).ConfigureAwait(false);
+            if (run.Failure != Stopped && limit.IsCancellationRequested)
             {
-                failure = RunOutcome.LimitText((long)Math.Ceiling(timeout.TotalMilliseconds));
+                run = new(this, RunOutcome.LimitText((long)Math.Ceiling(timeout.TotalMilliseconds)));
             }
 
-            if (failure is null or Stopped || retryCount >= (Options.Retries ?? 0))
+            if (run.Failure is null or Stopped || run.IsFatal || retryCount >= (Options.Retries ?? 0))
             {
-                return failure;
+                return run;
             }
 
             await Task.Delay(TimeSpan.FromMilliseconds(HandlerSource.DelayAfter(retryCount)), feed.Time, stop)
@@ -251,13 +251,13 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
         }
     }
 
-    /// <returns>Null, or why the handler has failed.</returns>
-    private async ValueTask<string?> RunAsync(
+    /// <returns>The result, without its duration.</returns>
+    private async ValueTask<HandlerRun> RunAsync(
         Func<ClusterEvent, CancellationToken, ValueTask> handler, Item item, CancellationToken stop)
     {
         if (stop.IsCancellationRequested)
         {
-            return Stopped;
+            return new(this, Stopped);
         }
 
         using CancellationTokenSource? both =
@@ -265,21 +265,21 @@ internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, 
         try
         {
             await handler(item.Event, both?.Token ?? stop).ConfigureAwait(false);
-            return null;
+            return new(this, Failure: null);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            return Stopped;
+            return new(this, Stopped);
         }
         catch (OperationCanceledException) when (Source is not null && feed.ApplicationStopping.IsCancellationRequested)
         {
             // The handler has seen the host's stop by itself. The agent keeps the event for the next start.
-            return Stopped;
+            return new(this, Stopped);
         }
         catch (Exception exception)
         {
             feed.Log.Write(LogLevel.Err, $"serf: Handler {label} failed for event '{item.Event.Name}'", exception);
-            return ClusterErrors.Describe(exception);
+            return new(this, ClusterErrors.Describe(exception), IsFatal: exception is FatalHandlerException);
         }
     }
 

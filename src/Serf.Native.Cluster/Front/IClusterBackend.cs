@@ -77,4 +77,6 @@ internal readonly record struct QueryAnswer(byte[] Payload, string? Failure);
 
 /// <summary>The result of an event handler.</summary>
 /// <param name="Failure">Null for success.</param>
-internal readonly record struct HandlerRun(EventQueue Handler, string? Failure, TimeSpan Duration);
+/// <param name="IsFatal">The failure is a <see cref="FatalHandlerException"/>.</param>
+internal readonly record struct HandlerRun(
+    EventQueue Handler, string? Failure, TimeSpan Duration = default, bool IsFatal = false);

@@ -46,7 +46,12 @@ internal static class JobVerdict
         if (error is not null)
         {
             feed.Log.Write(LogLevel.Err, $"{Subject(job)} has failed", error);
-            return new() { Failure = ClusterErrors.Describe(error), Output = fits ? output : null };
+            return new()
+            {
+                Failure = ClusterErrors.Describe(error),
+                IsFatal = error is FatalHandlerException,
+                Output = fits ? output : null,
+            };
         }
 
         if (!fits)

@@ -220,7 +220,8 @@ internal sealed class ClientRuns(IClientRunHost loop, IHandlerObserver observer)
             loop.ShowOutput(id, run, output);
         }
 
-        if (outcome is { Failure: { } failure, IsAttempt: true, IsFinal: false } && !loop.Scheduler.EndsJobs)
+        bool isCanceled = outcome is { IsFinal: true, IsFatal: false };
+        if (outcome is { Failure: { } failure, IsAttempt: true } && !isCanceled && !loop.Scheduler.EndsJobs)
         {
             observer.Report(
                 LogLevel.Err,

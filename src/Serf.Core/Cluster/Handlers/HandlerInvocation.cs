@@ -18,6 +18,9 @@ internal sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, T
         init;
     }
 
+    /// <summary>When the scheduler set <see cref="Arrival"/>, by <see cref="IHandlerHost.Now"/>.</summary>
+    public long ArrivedAt { get; init; }
+
     /// <summary>This run began before the agent's start. Its end is to be reported.</summary>
     public bool IsInterrupted { get; init; }
 

@@ -12,24 +12,26 @@ namespace Serf.Cluster.Handlers;
 /// <param name="Retries">Null for <c>handler_retries</c>.</param>
 /// <param name="Concurrency">How many jobs run at once on this node; null for one.</param>
 /// <param name="Prefetch">How many jobs a persistent handler has on its stdin at once; null for one.</param>
+/// <param name="Fatal">The exit code by which the handler says that no retry can help; null for none.</param>
 internal readonly record struct HandlerOptions(
-    TimeSpan? Timeout = null, int? Retries = null, int? Concurrency = null, int? Prefetch = null)
+    TimeSpan? Timeout = null, int? Retries = null, int? Concurrency = null, int? Prefetch = null, int? Fatal = null)
 {
     public const string TimeoutWord = "timeout";
     public const string RetriesWord = "retries";
     public const string ConcurrencyWord = "concurrency";
     public const string PrefetchWord = "prefetch";
+    public const string FatalWord = "fatal";
 
     public const int RetryCountMax = 10_000;
 
     /// <summary>Whether a word among the filters is an option, valid or not.</summary>
     public static bool IsOption(string word) =>
-        word.Split(':')[0] is TimeoutWord or RetriesWord or ConcurrencyWord or PrefetchWord;
+        word.Split(':')[0] is TimeoutWord or RetriesWord or ConcurrencyWord or PrefetchWord or FatalWord;
 
     /// <summary>These options, completed by those of another rule for the same handler.</summary>
     public HandlerOptions Or(HandlerOptions other) =>
         new(Timeout ?? other.Timeout, Retries ?? other.Retries, Concurrency ?? other.Concurrency,
-            Prefetch ?? other.Prefetch);
+            Prefetch ?? other.Prefetch, Fatal ?? other.Fatal);
 
     /// <summary>Adds an option.</summary>
     /// <exception cref="SerfException">Its value is not valid.</exception>
@@ -45,6 +47,9 @@ internal readonly record struct HandlerOptions(
             TimeoutWord => throw Reject(word, "a duration, such as timeout:10m"),
             RetriesWord => this with { Retries = Count(word, value, 0, RetryCountMax) },
             PrefetchWord => this with { Prefetch = Count(word, value, 1, JobSlot.BatchCountMax) },
+            FatalWord when Fatal is not null =>
+                throw new SerfException($"Invalid event script: option '{word}': only one exit code can be fatal"),
+            FatalWord => this with { Fatal = ExitCode(word, value) },
             _ => this with { Concurrency = Count(word, value, 1, Limits.HandlerCountMax) },
         };
     }
@@ -54,13 +59,19 @@ internal readonly record struct HandlerOptions(
         (Timeout is { } timeout ? $",{TimeoutWord}:{GoDuration.ToText(timeout)}" : "")
         + (Retries is { } retries ? $",{RetriesWord}:{retries}" : "")
         + (Concurrency is { } concurrency ? $",{ConcurrencyWord}:{concurrency}" : "")
-        + (Prefetch is { } prefetch ? $",{PrefetchWord}:{prefetch}" : "");
+        + (Prefetch is { } prefetch ? $",{PrefetchWord}:{prefetch}" : "")
+        + (Fatal is { } fatal ? $",{FatalWord}:{fatal}" : "");
 
     private static int Count(string word, string value, int least, int most) =>
         int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out int count)
         && count >= least && count <= most
             ? count
             : throw Reject(word, $"a number from {least} to {most}, such as {word.Split(':')[0]}:2");
+
+    private static int ExitCode(string word, string value) =>
+        byte.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out byte code) && code > 0
+            ? code
+            : throw Reject(word, "an exit code from 1 to 255, such as fatal:65");
 
     private static SerfException Reject(string word, string expected) =>
         new($"Invalid event script: option '{word}' needs {expected}");

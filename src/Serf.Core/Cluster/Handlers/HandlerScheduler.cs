@@ -74,6 +74,8 @@ internal sealed class HandlerScheduler(
     // With a single process, all runs keep the order of their events, as in the original.
     private bool IsSerial => ProcessCountMax == 1;
 
+    private MemberWaitWarning WaitWarning => field ??= new(Table, MemberOrder, FindRunAhead, Observer);
+
     /// <inheritdoc cref="HandlerTable.Configure"/>
     public void Configure(IReadOnlyList<HandlerRule> handlers, ulong end)
     {
@@ -248,6 +250,20 @@ internal sealed class HandlerScheduler(
             return $"for script '{holder.Command}'";
         }
 
+        if (IsSerial && queue is { IsWorker: false, TakesJobs: false, Running: null }
+            && queue.IsReady(Host.Now, !LeavesStored))
+        {
+            if (Ready.FindRetryAhead(queue, queue.Oldest(Host.Now, !LeavesStored)) is { } retrying)
+            {
+                return $"for the retry of script '{retrying.Command}'";
+            }
+
+            if (FindRunAhead(queue) is { } running)
+            {
+                return $"for script '{running.Command}'";
+            }
+        }
+
         return queue.Source?.Pause ?? "";
     }
 
@@ -311,6 +327,11 @@ internal sealed class HandlerScheduler(
 
     public override void Complete(HandlerQueue script, HandlerInvocation invocation, RunOutcome outcome)
     {
+        if (invocation.Options.Fatal is { } code && outcome.HasExitedWith(code))
+        {
+            outcome = outcome.AsFatal();
+        }
+
         UserEvent? userEvent = invocation.Event as UserEvent;
         if (userEvent is not null && !script.TakesJobs)
         {
@@ -391,6 +412,7 @@ internal sealed class HandlerScheduler(
             next = Math.Min(next, MemberOrder.Advance(Host.Now));
         }
 
+        next = Math.Min(next, WaitWarning.Advance(Host.Now));
         if (LeavesStored || Host.IsEnding)
         {
             return next;
@@ -620,7 +642,22 @@ internal sealed class HandlerScheduler(
     }
 
     private HandlerInvocation WithNextArrival(HandlerInvocation invocation) =>
-        invocation with { Arrival = new Arrival(StoredEnd, ++_arrivalCount) };
+        invocation with { Arrival = new Arrival(StoredEnd, ++_arrivalCount), ArrivedAt = Host.Now };
+
+    // The script whose run must end before this one, which is idle, may start.
+    private HandlerQueue? FindRunAhead(HandlerQueue queue)
+    {
+        foreach (HandlerQueue other in Table.Queues)
+        {
+            bool hasProcess = other is { IsWorker: false, Running: not null } && !IsFetching(other);
+            if (hasProcess && (IsSerial || MemberOrder.Holds(other, queue)))
+            {
+                return other;
+            }
+        }
+
+        return null;
+    }
 
     private void RecordPosition(SerfEvent serfEvent)
     {
@@ -658,8 +695,9 @@ internal sealed class HandlerScheduler(
             return true;
         }
 
+        // A script that the agent terminates may exit with any code, also with the fatal one.
         bool isEnding = Host.IsEnding || (EndsJobs && queue.TakesJobs);
-        if (isEnding && outcome is { IsSuccess: false, IsFinal: false, IsAttempt: true })
+        if (isEnding && outcome is { IsSuccess: false, IsFinal: false, IsAttempt: true } or { IsFatal: true })
         {
             outcome = RunOutcome.Interrupted with { Duration = outcome.Duration, Output = outcome.Output };
         }
@@ -690,6 +728,13 @@ internal sealed class HandlerScheduler(
                 LogLevel.Err,
                 $"agent: Error invoking script '{queue.Command}': {outcome.Failure} for event "
                 + $"{Describe(invocation)}, " + (isOver ? "not retrying" : $"the retry waits {pause}"));
+        }
+        else if (outcome.IsFatal)
+        {
+            Observer.Report(
+                LogLevel.Warn,
+                $"agent: Script '{queue.Command}' has reported a fatal failure for event {Describe(invocation)}, "
+                + "not retrying");
         }
         else if (isOver && !outcome.IsSuccess && !outcome.IsFinal && retries.Count > 0 && !queue.TakesJobs)
         {

@@ -15,7 +15,9 @@ namespace Serf.Cluster.Handlers;
 /// </remarks>
 internal sealed class MemberEventOrder(HandlerTable table, IHandlerObserver observer)
 {
-    private const int HoldSecondsMax = 30;
+    public const int HoldSecondsMax = 30;
+
+    public const string Advice = "To avoid such waits, let that script do its slow work in the background";
 
     private readonly List<HandlerQueue> _late = [];
     private bool _hasEnded;
@@ -23,14 +25,14 @@ internal sealed class MemberEventOrder(HandlerTable table, IHandlerObserver obse
     /// <returns>A command for which the next run of this one must wait; null for none.</returns>
     public HandlerQueue? FindHolder(HandlerQueue queue)
     {
-        if (_hasEnded || OldestOf(queue) is not { } own)
+        if (OldestOf(queue) is null)
         {
             return null;
         }
 
         foreach (HandlerQueue other in table.Queues)
         {
-            if (OldestOf(other) is { } oldest && oldest.IsBefore(own) && !_late.Contains(other))
+            if (Holds(other, queue))
             {
                 return other;
             }
@@ -38,6 +40,19 @@ internal sealed class MemberEventOrder(HandlerTable table, IHandlerObserver obse
 
         return null;
     }
+
+    /// <summary>Whether the next run of one command must wait for another command.</summary>
+    public bool Holds(HandlerQueue holder, HandlerQueue waiting)
+    {
+        if (_hasEnded || IsLate(holder))
+        {
+            return false;
+        }
+
+        return OldestOf(holder) is { } oldest && OldestOf(waiting) is { } own && oldest.IsBefore(own);
+    }
+
+    public bool IsLate(HandlerQueue queue) => _late.Contains(queue);
 
     /// <summary>Finds the commands that have become late.</summary>
     /// <returns>When another run may be able to start for that reason; <see cref="long.MaxValue"/> for never.</returns>
@@ -60,7 +75,7 @@ internal sealed class MemberEventOrder(HandlerTable table, IHandlerObserver obse
                 observer.Report(
                     LogLevel.Warn,
                     $"agent: Script '{queue.Command}' has been running for over {HoldSecondsMax} seconds: "
-                    + "other scripts for member events do not wait for it until it has caught up");
+                    + $"other scripts for member events do not wait for it until it has caught up. {Advice}");
             }
         }
 

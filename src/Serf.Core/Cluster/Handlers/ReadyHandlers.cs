@@ -34,6 +34,28 @@ internal sealed class ReadyHandlers(HandlerTable table, MemberEventOrder memberO
         return next;
     }
 
+    /// <summary>With one process, a restart must not pass a deploy that is to run again.</summary>
+    /// <returns>The command for whose retry the run waits; null for none.</returns>
+    public HandlerQueue? FindRetryAhead(HandlerQueue queue, WaitingRun run)
+    {
+        // Queries and member events cannot wait for that long. Nor can a rollout, which may be the repair.
+        if (!run.Invocation.IsStored || run.Invocation.IsRepeat || run.Invocation.Event is UserEvent { Keep: not null })
+        {
+            return null;
+        }
+
+        foreach (HandlerQueue other in table.Queues)
+        {
+            if (other != queue && other is { IsWorker: false, Stored.Retried: { } retried }
+                && retried.Arrival.IsBefore(run.Arrival))
+            {
+                return other;
+            }
+        }
+
+        return null;
+    }
+
     // Their events were skipped or given back while they waited.
     private void RemoveIdle(long now, bool takesStored)
     {
@@ -73,7 +95,7 @@ internal sealed class ReadyHandlers(HandlerTable table, MemberEventOrder memberO
             }
 
             WaitingRun run = queue.Oldest(now, takesStored);
-            if (!WaitsForRetry(queue, run) && (found is null || run.IsBefore(oldest)))
+            if (FindRetryAhead(queue, run) is null && (found is null || run.IsBefore(oldest)))
             {
                 (found, oldest) = (queue, run);
             }
@@ -85,27 +107,6 @@ internal sealed class ReadyHandlers(HandlerTable table, MemberEventOrder memberO
         }
 
         return found;
-    }
-
-    // A restart must not pass a deploy that is to run again. Queries and member events cannot wait for that long.
-    private bool WaitsForRetry(HandlerQueue queue, WaitingRun run)
-    {
-        // Nor can a rollout, which may be the repair.
-        if (!run.Invocation.IsStored || run.Invocation.IsRepeat || run.Invocation.Event is UserEvent { Keep: not null })
-        {
-            return false;
-        }
-
-        foreach (HandlerQueue other in table.Queues)
-        {
-            if (other != queue && other is { IsWorker: false, Stored.Retried: { } retried }
-                && retried.Arrival.IsBefore(run.Arrival))
-            {
-                return true;
-            }
-        }
-
-        return false;
     }
 
     // A handler that is behind does not know its next event until the store has answered.

@@ -24,6 +24,8 @@ internal abstract partial class RunLauncher<TScript>
     /// <returns>Null if no such run waits for files.</returns>
     protected TScript? FindFetch(Predicate<TScript> isWanted) => _fetching.Find(isWanted);
 
+    protected bool IsFetching(TScript script) => _fetching.Contains(script);
+
     /// <summary>Starts the runs that have their files, and have waited for another process to end.</summary>
     protected void StartFetched()
     {

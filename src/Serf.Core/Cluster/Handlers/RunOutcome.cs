@@ -62,6 +62,9 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
     /// <summary>The event is not retried.</summary>
     public bool IsFinal { get; init; }
 
+    /// <inheritdoc cref="AsFatal"/>
+    public bool IsFatal { get; private init; }
+
     /// <inheritdoc cref="Fetched"/>
     public bool IsFetched { get; private init; }
 
@@ -81,4 +84,10 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
 
     /// <summary>The end of the output; null for none.</summary>
     public byte[]? Output { get; init; }
+
+    /// <summary>The handler has said that the event is bad. The failure is final, and no fault of this node.</summary>
+    public RunOutcome AsFatal() => this with { IsFatal = true, IsFinal = true };
+
+    /// <summary>The program has got the event, and has then exited with this code.</summary>
+    public bool HasExitedWith(int code) => IsAttempt && FailureText.StatusOf(Failure ?? "") == code;
 }

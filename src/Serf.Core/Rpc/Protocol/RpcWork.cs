@@ -177,6 +177,9 @@ internal struct FinishJobRequest : IRecord
 
     public byte[]? Output { get; set; }
 
+    /// <summary>No retry can help with the failure. Releases before 1.23 ignore this.</summary>
+    public bool IsFatal { get; set; }
+
     /// <summary>The job waits again, and the run does not count.</summary>
     public bool Releases { get; set; }
 
@@ -190,6 +193,7 @@ internal struct FinishJobRequest : IRecord
     {
         Continues = fields.Flag(5, "Continues"u8, Continues, isOptional: true);
         Failure = fields.Text(1, "Failure"u8, Failure);
+        IsFatal = fields.Flag(6, "Fatal"u8, IsFatal, isOptional: true);
         Output = fields.Bytes(2, "Output"u8, Output);
         Passed = fields.Includes(Passed is { Count: > 0 }) ? fields.Records(4, "Passed"u8, Passed) : null;
         Releases = fields.Flag(3, "Release"u8, Releases);

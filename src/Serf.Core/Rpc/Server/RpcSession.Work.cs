@@ -113,6 +113,11 @@ internal sealed partial class RpcSession
         RunOutcome outcome = request.Releases
             ? RunOutcome.GivenBack
             : new(request.Failure is { Length: > 0 } failure ? RunResults.NameOf(failure) : null);
+        if (request.IsFatal && outcome is { IsSuccess: false, IsAttempt: true })
+        {
+            outcome = outcome.AsFatal();
+        }
+
         output = output[Math.Max(output.Length - Limits.RunOutputSizeMax, 0)..];
         _agent.JobClients!.Finish(request.Run, outcome with { Output = output }, passed);
         Reply("");

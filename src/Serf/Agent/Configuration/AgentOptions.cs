@@ -286,6 +286,7 @@ internal sealed record AgentOptions
             warnings.Add(new(overlap));
         }
 
+        warnings.AddRange(SettingReview.OfQueues(config, handlers));
         AgentOptions options = new()
         {
             Config = config,

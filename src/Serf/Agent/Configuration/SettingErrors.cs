@@ -111,7 +111,7 @@ internal static class HandlerHint
     private static readonly string[] _options =
     [
         HandlerOptions.TimeoutWord, HandlerOptions.RetriesWord, HandlerOptions.ConcurrencyWord,
-        HandlerOptions.PrefetchWord,
+        HandlerOptions.PrefetchWord, HandlerOptions.FatalWord,
     ];
 
     private static readonly string[] _types =

@@ -16,7 +16,7 @@ namespace Serf.Agent.Configuration;
 
 /// <summary>
 /// Finds settings that an agent accepts although they are probably mistakes. A check warns of all. A start does
-/// what the original does, so it warns only of variables, which the original does not have.
+/// what the original does, so it warns only of variables and queues, which the original does not have.
 /// </summary>
 internal sealed class SettingReview(AgentConfig config, bool isForVariables = false)
 {
@@ -62,6 +62,27 @@ internal sealed class SettingReview(AgentConfig config, bool isForVariables = fa
         review.ReviewAddresses(Settings.RetryJoin);
         review.ReviewPorts();
         review.ReviewHandlers();
+        return review.Finish();
+    }
+
+    /// <summary>The warnings about queues that run fewer jobs at once than their handlers say.</summary>
+    public static List<AgentWarning> OfQueues(AgentConfig config, List<HandlerRule> handlers)
+    {
+        SettingReview review = new(config);
+        int limit = config.Get(Settings.HandlerConcurrency);
+        foreach (HandlerRule rule in handlers)
+        {
+            // Persistent handlers do not count toward the limit.
+            if (!rule.IsWorker && rule.Options.Concurrency > limit)
+            {
+                review.Warn(
+                    Settings.HandlerConcurrency,
+                    $"The queue {GoText.Quote(rule.Filter.Name.ToString())} has "
+                    + $"concurrency:{rule.Options.Concurrency}, but 'handler_concurrency' limits all scripts together "
+                    + $"to {limit}, so other scripts also wait for its jobs: raise that setting");
+            }
+        }
+
         return review.Finish();
     }
 

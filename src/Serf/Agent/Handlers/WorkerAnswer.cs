@@ -18,12 +18,18 @@ internal static class WorkerAnswer
         }
 
         string answer = line[prefix.Length..];
-        if (answer == "ok" || answer.StartsWith("ok ", StringComparison.Ordinal))
+        if (BeginsWith(answer, "ok"))
         {
             return new RunOutcome(null) { Output = answer.Length > 3 ? ByteText.ToBytes(answer[3..]) : null };
         }
 
-        return answer == "error" || answer.StartsWith("error ", StringComparison.Ordinal) ? new(answer) : null;
+        // Without the option, a number is only the beginning of the reason.
+        if (invocation.Options.Fatal is { } code && BeginsWith(answer, $"error {code}"))
+        {
+            return new RunOutcome(answer).AsFatal();
+        }
+
+        return BeginsWith(answer, "error") ? new(answer) : null;
     }
 
     /// <summary>The valid answers, for the log.</summary>
@@ -42,6 +48,9 @@ internal static class WorkerAnswer
         string answer = line[Math.Min(prefix.Length, line.Length)..];
         return string.IsNullOrWhiteSpace(answer) ? "the answer is empty" : answer;
     }
+
+    private static bool BeginsWith(string answer, string words) =>
+        answer.StartsWith(words, StringComparison.Ordinal) && answer.AsSpan(words.Length) is [] or [' ', ..];
 
     // With several lines in the pipe, one answer too many or too few would shift the verdicts of all later jobs.
     private static string PrefixOf(HandlerInvocation invocation) =>
