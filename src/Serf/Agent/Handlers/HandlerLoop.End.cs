@@ -20,7 +20,10 @@ internal sealed partial class HandlerLoop
     private const int WorkerEndMilliseconds = 2000;
     private const int WorkerPollMilliseconds = 10;
 
-    // The jobs that wait for the answer to their own leave.
+    private static readonly RunOutcome _outlastedLeave =
+        new("result unknown: it called serf leave, and was still running when the agent left") { IsFinal = true };
+
+    // The jobs that have asked this agent to leave.
     private readonly HashSet<JobLease> _leavingJobs = [];
 
     private volatile IReadOnlyList<HandlerState> _states = [];
@@ -104,15 +107,17 @@ internal sealed partial class HandlerLoop
         _drainsToTheEnd = toTheEnd;
     }
 
-    /// <inheritdoc cref="HandlerRunner.CompleteLeavingJobs"/>
-    public void CompleteLeavingJobs()
+    /// <inheritdoc cref="HandlerRunner.FindLeavingJobs"/>
+    public void FindLeavingJobs(Action onFound)
     {
         foreach (HandlerQueue queue in Table.Queues)
         {
-            if (queue.RunningInvocation?.Lease is { } lease && RunsLeave(queue) && _leavingJobs.Add(lease))
+            if (queue.RunningInvocation?.Lease is { } lease && RunsLeave(queue))
             {
-                _observer.Report(LogLevel.Info, $"agent: The job of '{queue.Command}' leaves, and counts as done");
-                _observer.RunOnWorkQueue((jobs, now) => jobs.Finish(lease, RunOutcome.Success, isOver: true, now));
+                _leavingJobs.Add(lease);
+                _observer.Report(
+                    LogLevel.Info, $"agent: The job of '{queue.Command}' asks for the leave, which follows its end");
+                onFound();
             }
         }
     }
@@ -126,7 +131,13 @@ internal sealed partial class HandlerLoop
             .ForEach(static process => process.Expire(Environment.TickCount64));
         foreach (HandlerQueue queue in Table.Queues)
         {
-            if (queue is { TakesJobs: true, Running: not null } && !IsLeaving(queue))
+            if (IsLeaving(queue))
+            {
+                // It may be waiting for the agent to end. If it went back to the queue, it would retire all workers.
+                JobLease lease = queue.RunningInvocation!.Lease!;
+                _observer.RunOnWorkQueue((jobs, now) => jobs.Finish(lease, _outlastedLeave, isOver: true, now));
+            }
+            else if (queue is { TakesJobs: true, Running: not null })
             {
                 WorkerOf(queue)?.Close();
             }

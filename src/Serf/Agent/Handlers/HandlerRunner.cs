@@ -143,18 +143,16 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
     /// <param name="isLeaving">Receives each command that is such a client, on the handler thread.</param>
     public void CloseCommands(Action<EventId> isLeaving) => _inbox.Post(() => Loop.CloseCommands(isLeaving));
 
-    /// <summary>
-    /// A client has asked for a leave. A job that is such a client counts as done, and its program goes on. It ends
-    /// too late to tell the members, and the next worker would run it and leave too. Any thread.
-    /// </summary>
-    public void CompleteLeavingJobs() => _inbox.Post(Loop.CompleteLeavingJobs);
+    /// <summary>A client has asked for a leave. Looks for the jobs that are such clients. Any thread.</summary>
+    /// <param name="onFound">Runs for each of them, on the handler thread.</param>
+    public void FindLeavingJobs(Action onFound) => _inbox.Post(() => Loop.FindLeavingJobs(onFound));
 
     /// <summary>Ends the programs with which commands wait for the stopping agent. Any thread.</summary>
     public void UnblockCommands() => _inbox.Post(Loop.UnblockCommands);
 
     /// <summary>
     /// Ends the runs of jobs as their timeout would, so that no run overlaps with its retry on another node.
-    /// Any thread.
+    /// A job that has asked for the leave is kept as failed instead, and its program goes on. Any thread.
     /// </summary>
     public void EndJobs() => _inbox.Post(Loop.EndJobs);
 

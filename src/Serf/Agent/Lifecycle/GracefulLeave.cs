@@ -44,7 +44,9 @@ internal sealed class GracefulLeave(
     }
 
     /// <summary>Finishes the jobs and commands, leaves for good, and then ends the agent.</summary>
-    /// <param name="onCompleted">Gets a failure at once, and a success from <see cref="AnswerClients"/>.</param>
+    /// <param name="onCompleted">
+    /// Gets a failure at once, and a success from <see cref="AnswerClients"/>. A job gets its success before the leave.
+    /// </param>
     public void LeaveAndEnd(CallCompleted onCompleted, Instant now)
     {
         // A signal may begin the leave first, while the jobs still run.
@@ -54,14 +56,25 @@ internal sealed class GracefulLeave(
             notices.Post(new AgentNotice(AgentNoticeKind.Retiring));
         }
 
-        handlers.CompleteLeavingJobs();
+        // The leave waits for the result of each job, so a job cannot wait for the leave.
+        bool isAnswered = false;
+        handlers.FindLeavingJobs(() => loop.Post(at => Answer(null, 0, at)));
         handlers.CloseCommands(id => loop.Post(_ => node.Commands.Exempt(id)));
         if (node.Commands.Awaited(now) is { } awaited)
         {
             log.Write(LogLevel.Info, "agent: Waiting for " + awaited);
         }
 
-        FinishJobs(_storedEndTime, Instant.Never, finished => EndAfterLeave(onCompleted, finished), now);
+        FinishJobs(_storedEndTime, Instant.Never, finished => EndAfterLeave(Answer, finished), now);
+
+        void Answer(string? error, int count, Instant at)
+        {
+            if (!isAnswered)
+            {
+                isAnswered = true;
+                onCompleted(error, count, at);
+            }
+        }
     }
 
     /// <summary>Call this once another agent can start, because that may be a client's next step.</summary>
