@@ -42,6 +42,9 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
 
     internal const int ReasonSizeMax = 120;
 
+    // Only in sums, so that a node with a placeholder fetches the worker's state.
+    private const ulong PlaceholderPhase = 3;
+
     public static JobState New { get; } = new(0, JobPhase.Waiting, 0, 0);
 
     /// <summary>Runs that have failed or were interrupted, ever.</summary>
@@ -65,8 +68,18 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
     /// <summary>The last requested retry; the default for none.</summary>
     public RetryRequest Retry { get; init; }
 
+    /// <summary>A node has made this state from a failed completion, which has no reason and no counts.</summary>
+    internal bool IsPlaceholder => Phase == JobPhase.Failed && FailureCount == 0 && Reason.IsEmpty;
+
     /// <summary>Differs between any two states of a job, for the sums that nodes compare.</summary>
-    internal ulong Mixed => new EventId((ulong)At, ((((ulong)Turn << 2) | (byte)Phase) << 32) | Node).Mixed;
+    internal ulong Mixed
+    {
+        get
+        {
+            ulong phase = IsPlaceholder ? PlaceholderPhase : (ulong)Phase;
+            return new EventId((ulong)At, ((((ulong)Turn << 2) | phase) << 32) | Node).Mixed;
+        }
+    }
 
     /// <summary>An upper bound for the bytes that <see cref="Write"/> writes.</summary>
     internal int SizeMax => 56 + Reason.Length + (Retry.Signature is null ? 0 : Signature.Size);
@@ -88,7 +101,12 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
             return At > other.At;
         }
 
-        return Node > other.Node;
+        if (Node != other.Node)
+        {
+            return Node > other.Node;
+        }
+
+        return other.IsPlaceholder && !IsPlaceholder;
     }
 
     internal static JobState Read(ref VarintReader parts)

@@ -23,6 +23,9 @@ internal sealed class JobUpdater(
     // Jobs whose tombstones have come before their completions. Only a completion says whether a job has succeeded.
     private readonly Dictionary<EventId, JobQueue> _awaitingCompletion = [];
 
+    // Failed states that have come before their jobs. One that is forgotten comes again when tables are compared.
+    private readonly Dictionary<EventId, JobState> _earlyFailures = [];
+
     /// <summary>Applies a completion of this node.</summary>
     public void Publish(JobCompletion completion, Instant now)
     {
@@ -68,6 +71,7 @@ internal sealed class JobUpdater(
         }
         else if (update.State!.Phase == JobPhase.Failed && !table.Completions.Contains(update.Id))
         {
+            KeepEarlyFailure(update.Id, update.State);
             Record(update.State.FailureCompletion(update.Id));
         }
     }
@@ -133,6 +137,9 @@ internal sealed class JobUpdater(
             return false;
         }
 
+        // The history has the failure that a placeholder was made from.
+        bool isRecorded =
+            job.State.IsPlaceholder && job.State.FailureCompletion(job.Id) == state.FailureCompletion(job.Id);
         table.SetState(job, state);
         job.NeedsClaim = true;
         if (state.Phase != JobPhase.Running)
@@ -140,7 +147,7 @@ internal sealed class JobUpdater(
             grantor.Withdraw(job.Id, now);
         }
 
-        if (state.Phase == JobPhase.Failed)
+        if (state.Phase == JobPhase.Failed && !isRecorded)
         {
             Record(state.FailureCompletion(job.Id));
         }
@@ -150,11 +157,18 @@ internal sealed class JobUpdater(
     }
 
     /// <summary>
-    /// Gives up a job that has a failed completion. Releases before 1.18 send a completion instead of a state, and do
-    /// not know that a job can be retried afterwards.
+    /// Gives up a job whose failure is known already. If only its completion is left, as after a restart, the job gets
+    /// a placeholder until the worker's state replaces that. Releases before 1.18 send no state at all, and do not know
+    /// that a job can be retried afterwards.
     /// </summary>
     public void ApplyEarlierFailure(Job job, Instant now)
     {
+        if (_earlyFailures.Remove(job.Id, out JobState? early))
+        {
+            Merge(job, early, now);
+            return;
+        }
+
         JobCompletion[] completions = table.Completions.CompletionsOf(job.Id);
         int index = Array.FindIndex(completions, static completion => completion.Outcome == JobOutcome.Failed);
         if (index >= 0 && job.State is { Phase: not JobPhase.Failed, Retry.Number: 0 })
@@ -189,6 +203,19 @@ internal sealed class JobUpdater(
         }
 
         AuxiliaryRecords.Write(completion, isAgain, _unwritten);
+    }
+
+    private void KeepEarlyFailure(EventId id, JobState state)
+    {
+        if (_earlyFailures.Count >= Limits.FailedJobCountMax)
+        {
+            _earlyFailures.Clear();
+        }
+
+        if (state.IsAfter(_earlyFailures.GetValueOrDefault(id, JobState.New)))
+        {
+            _earlyFailures[id] = state;
+        }
     }
 
     private bool Record(JobCompletion completion)
