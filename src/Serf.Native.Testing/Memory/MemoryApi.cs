@@ -129,7 +129,8 @@ internal sealed class MemoryApi(MemoryHost host, SerfNode node, MemoryHandlers h
 
     public HandlerList Handlers() => throw NotForJobs();
 
-    public void SkipHandler(string command, Action<long?, List<ByteString>> onCompleted) => throw NotForJobs();
+    public void SkipHandler(string command, Action<long?, EventCounts, List<ByteString>> onCompleted) =>
+        throw NotForJobs();
 
     public void AttachLog(RpcSession session) => throw NotForJobs();
 

@@ -26,6 +26,11 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
     /// <summary>What a confirmation finds missing.</summary>
     public string? Missing { get; set; }
 
+    /// <summary>Runs before a confirmation is answered.</summary>
+    public Action? OnConfirm { get; set; }
+
+    public List<ByteString> NamesWithWaitingEvents { get; } = [];
+
     public RetryRequest LastRetry { get; private set; }
 
     public bool IsDraining { get; private set; }
@@ -59,6 +64,11 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
         return jobs[..Math.Min(jobs.Count, countMax)];
     }
 
+    public List<EventId> ListWaiting(ByteString name) =>
+        List(name, JobPhase.Waiting, int.MaxValue).ConvertAll(job => job.Id);
+
+    public bool HasWaitingEvents(ByteString name) => NamesWithWaitingEvents.Contains(name);
+
     public JobInfo? Find(EventId id)
     {
         OnFind?.Invoke(id);
@@ -88,7 +98,11 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
         calls.Add($"draining {isDraining}");
     }
 
-    public void Confirm(Action<string?> ended, Instant now) => ended(Missing);
+    public void Confirm(Action<string?> ended, Instant now)
+    {
+        OnConfirm?.Invoke();
+        ended(Missing);
+    }
 
     private string? Note(string call)
     {

@@ -183,11 +183,14 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
     public HandlerList Handlers() => new(HandlerList, EventCount: 7);
 
-    public void SkipHandler(string command, Action<long?, List<ByteString>> ended)
+    public void SkipHandler(string command, Action<long?, EventCounts, List<ByteString>> ended)
     {
         Calls.Add("skip-handler " + command);
         int index = HandlerList.FindIndex(one => one.Command == command);
-        ended(index < 0 ? null : HandlerList[index].Waiting, index < 0 ? [] : [.. HandlerList[index].Queues ?? []]);
+        ended(
+            index < 0 ? null : HandlerList[index].Waiting,
+            new(),
+            index < 0 ? [] : [.. HandlerList[index].Queues ?? []]);
     }
 
     /// <summary>The answer to the next key command.</summary>

@@ -248,11 +248,14 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
 
     public HandlerList Handlers() => new(HandlerList, EventCount);
 
-    public void SkipHandler(string command, Action<long?, List<ByteString>> ended)
+    public void SkipHandler(string command, Action<long?, EventCounts, List<ByteString>> ended)
     {
         Calls.Add("skip-handler " + command);
         int index = HandlerList.FindIndex(one => one.Command == command);
-        ended(index < 0 ? null : HandlerList[index].Waiting, index < 0 ? [] : [.. HandlerList[index].Queues ?? []]);
+        ended(
+            index < 0 ? null : HandlerList[index].Waiting,
+            new(),
+            index < 0 ? [] : [.. HandlerList[index].Queues ?? []]);
     }
 
     public void AttachEvents(RpcSession session)

@@ -257,13 +257,15 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// <summary>Skips all waiting events.</summary>
     /// <param name="end">The position after the last event of the store.</param>
     /// <param name="dropped">Receives the runs that do not take place.</param>
+    /// <param name="counts">Receives the events that are in memory.</param>
     /// <returns>The number of events.</returns>
-    public long Skip(ulong end, List<HandlerInvocation> dropped)
+    public long Skip(ulong end, List<HandlerInvocation> dropped, EventCounts? counts = null)
     {
         long count = CountWaiting(end);
         foreach (WaitingRun run in _waiting)
         {
             dropped.Add(run.Invocation);
+            counts?.Add(run.Invocation.Event);
         }
 
         // Without a last result, a later agent could not tell such an event from one whose retry has succeeded.
@@ -272,7 +274,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
         _ = _merged.Take();
         _mergedLast = null;
         _weight = 0;
-        Stored?.Skip(end);
+        Stored?.Skip(end, counts);
         Slot?.EndOrphan(failure: null);
         return count;
     }

@@ -174,18 +174,25 @@ internal sealed class HandlerScheduler(
 
     /// <summary>Skips all events that are waiting for a command. A run in progress continues.</summary>
     /// <param name="queues">Receives the names of its work queues, whose jobs the caller must cancel.</param>
+    /// <param name="counts">Receives the events, except those that have not been read from the store.</param>
     /// <returns>Their number; null if no handler has this command.</returns>
-    public long? Skip(string command, List<ByteString>? queues = null)
+    public long? Skip(string command, List<ByteString>? queues = null, EventCounts? counts = null)
     {
         long? count = null;
         foreach (HandlerQueue queue in Table.Queues)
         {
             if (queue.Command == command && queue.Filters.Count > 0)
             {
-                count = (count ?? 0) + (!queue.TakesJobs && TrySkipFetch(queue, "skipped") ? 1 : 0);
+                count ??= 0;
+                if (queue is { TakesJobs: false, Running: { } begun } && TrySkipFetch(queue, "skipped"))
+                {
+                    count++;
+                    counts?.Add(begun);
+                }
+
                 queues?.AddRange(queue.Slot?.Names ?? []);
                 List<HandlerInvocation> dropped = [];
-                count += queue.Skip(StoredEnd, dropped);
+                count += queue.Skip(StoredEnd, dropped, counts);
                 dropped.ForEach(run => Observer.Dropped(run, command, "skipped"));
                 MemberOrder.OnProgress(queue);
                 if (count > 0)

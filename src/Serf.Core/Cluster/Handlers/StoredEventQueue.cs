@@ -486,8 +486,15 @@ internal sealed class StoredEventQueue : HandlerSource
     /// Skips all waiting events. A run in progress continues, but is not retried if it fails.
     /// </summary>
     /// <param name="next">The position of the next event.</param>
-    public void Skip(ulong next)
+    /// <param name="counts">Receives the events that are in memory.</param>
+    public void Skip(ulong next, EventCounts? counts = null)
     {
+        foreach (HandlerInvocation invocation in _waiting)
+        {
+            counts?.Add(invocation.Event);
+        }
+
+        _retries.ForEach(retry => counts?.Add(retry.Invocation.Event));
         _waiting.Clear();
         _retries.Clear();
         _resumed.Clear();

@@ -56,6 +56,12 @@ internal interface IJobQueues
     /// <param name="phase">Null for all.</param>
     List<JobInfo> List(ByteString name, JobPhase? phase, int countMax);
 
+    /// <summary>The IDs of all waiting jobs that <see cref="List"/> knows; much cheaper for a long queue.</summary>
+    List<EventId> ListWaiting(ByteString name);
+
+    /// <summary>Whether events of this name wait in the event store, and have not become jobs yet.</summary>
+    bool HasWaitingEvents(ByteString name);
+
     /// <returns>Null if the job has ended or is unknown.</returns>
     JobInfo? Find(EventId id);
 

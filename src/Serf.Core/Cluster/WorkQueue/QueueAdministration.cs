@@ -127,6 +127,20 @@ internal sealed class QueueAdministration(
         }
     }
 
+    public List<EventId> ListWaiting(ByteString name)
+    {
+        if (table.Find(name) is not { } queue)
+        {
+            return [];
+        }
+
+        IEnumerable<Job> jobs = queue.Open.Where(job => peers.PhaseOf(job) == JobPhase.Waiting);
+        IEnumerable<JobInfo> events = unhandled?.List(queue) ?? [];
+        return [.. jobs.Select(static job => job.Id), .. events.Select(static job => job.Id)];
+    }
+
+    public bool HasWaitingEvents(ByteString name) => table.Find(name) is { } queue && WaitingOf(queue) > 0;
+
     public JobInfo? Find(EventId id) => table.Find(id) is { } job ? Describe(job) : unhandled?.Find(id);
 
     public JobCompletion? FindEnd(EventId id) => table.Completions.Find(id);
@@ -241,7 +255,8 @@ internal sealed class QueueAdministration(
 
         if (WorkersOf(queue, now) is [{ } worker, ..])
         {
-            return $"queue '{name}' has a worker: remove the one: handler from {worker.Node} first";
+            return $"queue '{name}' has a worker: remove the one: handler from {worker.Node} first. To cancel "
+                + "only its waiting jobs, use 'serf queue -clear'";
         }
 
         if (outdated.Obstacle is { } obstacle)

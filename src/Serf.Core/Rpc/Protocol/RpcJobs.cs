@@ -44,7 +44,7 @@ internal record struct RetryJobsRequest(IReadOnlyList<NamedJob> Jobs) : IRecord
     void IRecord.Visit<TFields>(ref TFields fields) => Jobs = fields.Records(0, "Jobs"u8, Jobs);
 }
 
-/// <summary>Body of <c>create-queue</c> and <c>delete-queue</c>.</summary>
+/// <summary>Body of <c>create-queue</c>, <c>clear-queue</c> and <c>delete-queue</c>.</summary>
 internal record struct QueueRequest(ByteString Name) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields) => Name = fields.Text(0, "Name"u8, Name);
@@ -59,12 +59,21 @@ internal record struct QueueChange(int Count, string Running = "", string Unconf
     /// <summary>The failed members, which may still run cancelled jobs; null for none.</summary>
     public IReadOnlyList<ByteString>? FailedMembers { get; set; }
 
+    /// <summary>The running jobs that <c>clear-queue</c> has left alone.</summary>
+    public int KeptRunningCount { get; set; }
+
+    /// <summary>The failed jobs that <c>clear-queue</c> has left alone.</summary>
+    public int KeptFailedCount { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Count = fields.Number(0, "Count"u8, Count);
         FailedMembers = fields.Includes(FailedMembers is { Count: > 0 })
             ? fields.Texts(3, "FailedMembers"u8, FailedMembers!)
             : null;
+        KeptFailedCount = fields.Includes(KeptFailedCount != 0) ? fields.Number(5, "KeptFailed"u8, KeptFailedCount) : 0;
+        KeptRunningCount =
+            fields.Includes(KeptRunningCount != 0) ? fields.Number(4, "KeptRunning"u8, KeptRunningCount) : 0;
         Running = fields.Text(1, "Running"u8, Running);
         Unconfirmed = fields.Text(2, "Unconfirmed"u8, Unconfirmed);
     }

@@ -362,9 +362,25 @@ internal record struct HandlerState(
 }
 
 /// <summary>Reply to <c>skip-handler</c>: the events that the handler will not get.</summary>
-internal record struct SkipHandlerReply(long Count) : IRecord
+/// <param name="Names">The most frequent names among them, as far as the agent knows them; null for none.</param>
+internal record struct SkipHandlerReply(long Count, IReadOnlyList<SkippedName>? Names) : IRecord
 {
-    void IRecord.Visit<TFields>(ref TFields fields) => Count = fields.Number(0, "Skipped"u8, Count);
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Names = fields.Includes(Names is { Count: > 0 }) ? fields.Records(1, "Names"u8, Names) : null;
+        Count = fields.Number(0, "Skipped"u8, Count);
+    }
+}
+
+/// <summary>One name of a <see cref="SkipHandlerReply"/>.</summary>
+/// <param name="Name">As in a handler's filter, such as <c>one:mail</c>.</param>
+internal record struct SkippedName(string Name, int Count) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Count = fields.Number(1, "Count"u8, Count);
+        Name = fields.Text(0, "Name"u8, Name);
+    }
 }
 
 /// <summary>A record of <c>monitor</c>.</summary>

@@ -217,9 +217,10 @@ internal interface IClientAgent
 
     /// <summary>Skips the events that wait for a handler.</summary>
     /// <param name="onCompleted">
-    /// Called with the number of skipped events, which is null if no handler has the command, and with its queues.
+    /// Called with the number of skipped events, which is null if no handler has the command, with the names of
+    /// those that were in memory, and with the handler's queues.
     /// </param>
-    void SkipHandler(string command, Action<long?, List<ByteString>> onCompleted);
+    void SkipHandler(string command, Action<long?, EventCounts, List<ByteString>> onCompleted);
 
     /// <summary>Records a client's change in this node's log and history.</summary>
     /// <param name="name">What was changed; empty for this node.</param>

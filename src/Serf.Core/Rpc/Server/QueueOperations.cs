@@ -19,6 +19,9 @@ namespace Serf.Rpc.Server;
 /// <param name="client">Follows the word "requested" in the audit.</param>
 internal sealed class QueueOperations(IClientAgent agent, string client)
 {
+    // A handler for all events can have any number of names in its backlog.
+    private const int SkippedNameCountMax = 100;
+
     // The queues that were created for a job, and that the members have not confirmed yet.
     private readonly List<ByteString> _declaring = [];
 
@@ -149,6 +152,32 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
         Conclude(new(null, new(count, string.Join(", ", running))), onCompleted, cancelsJobs: true);
     }
 
+    /// <summary>Cancels the jobs that wait in a queue now. Its workers, and running and failed jobs, stay.</summary>
+    public void Clear(ByteString name, Action<QueueResult> onCompleted)
+    {
+        if (CheckClear(name) is { } refusal)
+        {
+            onCompleted(new(refusal, new(0)));
+            return;
+        }
+
+        CancelWaiting([name], new EventCounts(), result =>
+        {
+            if (!result.IsRefused)
+            {
+                Audit(RpcCommands.ClearQueue, name.ToString(), $"jobs cancelled: {result.Change.Count}, ");
+            }
+
+            QueueSummary? queue = Jobs.Summarize(name, agent.Clock);
+            QueueChange change = result.Change with
+            {
+                KeptRunningCount = queue?.RunningCount ?? 0,
+                KeptFailedCount = queue?.FailedCount ?? 0,
+            };
+            Conclude(result with { Change = change }, onCompleted, cancelsJobs: true);
+        });
+    }
+
     /// <summary>Concerns only this node, so it is complete even before the node has joined.</summary>
     public void SetDraining(bool isDraining, Action<QueueResult> onCompleted)
     {
@@ -163,7 +192,7 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
 
     /// <summary>Skips the events that wait for a handler, and cancels the waiting jobs of its queues.</summary>
     public void SkipHandler(string command, Action<QueueResult> onCompleted) =>
-        agent.SkipHandler(command, (skipped, queues) =>
+        agent.SkipHandler(command, (skipped, counts, queues) =>
         {
             if (skipped is not { } count)
             {
@@ -171,25 +200,65 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
                 return;
             }
 
-            List<string?> errors = [.. queues
-                .SelectMany(name => Jobs.List(name, JobPhase.Waiting, int.MaxValue))
-                .Select(job => Jobs.Cancel(job.Id, agent.Clock))];
-            count += errors.Count(static error => error is null);
-            agent.Log.Write(LogLevel.Warn, $"agent: Script '{command}' skipped events on request: {count}");
-            Refusal? refusal = Refuse(errors.Find(static error => error is not null), isKnown: true);
-            QueueResult result = new(refusal, new(int.CreateSaturating(count)));
-            if (queues.Count == 0 || refusal is not null)
+            CancelWaiting(queues, counts, jobs =>
             {
-                onCompleted(result);
-                return;
-            }
+                long total = count + jobs.Change.Count;
+                agent.Log.Write(LogLevel.Warn, $"agent: Script '{command}' skipped events on request: {total}");
+                QueueResult result = jobs with
+                {
+                    Change = jobs.Change with { Count = int.CreateSaturating(total) },
+                    Names = [.. counts.List().Take(SkippedNameCountMax)
+                        .Select(static one => new SkippedName(one.Name, one.Count))],
+                };
+                if (queues.Count == 0 || result.Refusal is not null)
+                {
+                    onCompleted(result);
+                    return;
+                }
 
-            Conclude(result, onCompleted);
+                Conclude(result, onCompleted);
+            });
         });
 
     /// <summary>Whether a list lacks events without a handler, of which an agent lists only the newest.</summary>
     public bool HasUnlisted(ByteString name, JobPhase? phase, int listedCount) => phase is null or JobPhase.Waiting
         && Jobs.Summarize(name, agent.Clock) is { IsQueue: false } queue && queue.WaitingCount > listedCount;
+
+    private Refusal? CheckClear(ByteString name)
+    {
+        // Such a node knows neither all jobs nor which of them are running.
+        if (NotJoined is { Length: > 0 } reason)
+        {
+            return new(RefusalKind.NotJoined, reason);
+        }
+
+        if (FindQueue(name) is { } unknown)
+        {
+            return unknown;
+        }
+
+        if (!Jobs.IsQueue(name))
+        {
+            return new(
+                RefusalKind.Conflict,
+                $"'{name}' is not a queue yet. To drop the events that wait for a worker, use 'serf queue -delete'");
+        }
+
+        if (Jobs.HasWaitingEvents(name))
+        {
+            return new(RefusalKind.Conflict, $"the earlier events of '{name}' are still becoming jobs; try again");
+        }
+
+        return null;
+    }
+
+    /// <param name="onCancelled">Gets a result that is still to be concluded.</param>
+    private void CancelWaiting(List<ByteString> queues, EventCounts counts, Action<QueueResult> onCancelled)
+    {
+        BacklogCancellation backlog = new(agent, [.. queues.Distinct().SelectMany(Jobs.ListWaiting)], counts);
+        backlog.Run(() => onCancelled(new(
+            Refuse(backlog.Error, isKnown: true), new(backlog.CancelledCount, Unconfirmed: backlog.Missing ?? ""))));
+    }
 
     private void WarnOfNoWorker(ByteString name)
     {
@@ -244,13 +313,16 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
         }
 
         // A node that has not joined has no member to wait for.
-        string notJoined = NotJoined;
+        string unconfirmed = NotJoined is { Length: > 0 } reason ? reason : result.Change.Unconfirmed;
         Jobs.Confirm(
-            missing => onCompleted(new(result.Refusal, result.Change with
+            missing => onCompleted(result with
             {
-                Unconfirmed = missing ?? notJoined,
-                FailedMembers = cancelsJobs ? Unreached() : null,
-            })),
+                Change = result.Change with
+                {
+                    Unconfirmed = missing ?? unconfirmed,
+                    FailedMembers = cancelsJobs ? Unreached() : null,
+                },
+            }),
             agent.Clock);
     }
 

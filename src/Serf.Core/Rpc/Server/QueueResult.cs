@@ -1,3 +1,4 @@
+using System.Collections.Generic;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Rpc.Server;
@@ -6,6 +7,9 @@ namespace Serf.Rpc.Server;
 /// <param name="Refusal">Null, or why all or a part of it was not done.</param>
 internal sealed record QueueResult(Refusal? Refusal, QueueChange Change)
 {
+    /// <summary>What a handler has skipped; empty after any other change.</summary>
+    public IReadOnlyList<SkippedName> Names { get; init; } = [];
+
     /// <summary>Nothing has changed.</summary>
     public bool IsRefused => Refusal is not null && Change.Count == 0;
 

@@ -73,7 +73,7 @@ internal sealed partial class RpcSession
         {
             RpcCommands.SkipHandler,
             static (session, request) => session.Queues.SkipHandler(request.Command, session.Begin<QueueResult>(
-                result => session.Reply(result.Error, new SkipHandlerReply(result.Change.Count))))
+                result => session.Reply(result.Error, new SkipHandlerReply(result.Change.Count, result.Names))))
         },
         { RpcCommands.Publish, static (session, request) => session.Publish(request) },
         { RpcCommands.PublishTo, static (session, request) => session.Publish(request.Event) },
@@ -109,6 +109,10 @@ internal sealed partial class RpcSession
         {
             RpcCommands.CreateQueue,
             static (session, request) => session.Queues.Create(request.Name, session.BeginChange())
+        },
+        {
+            RpcCommands.ClearQueue,
+            static (session, request) => session.Queues.Clear(request.Name, session.BeginChange())
         },
         {
             RpcCommands.DeleteQueue,

@@ -364,15 +364,16 @@ internal sealed class ClientApi(
             router.EventCount);
     }
 
-    void IClientAgent.SkipHandler(string command, Action<long?, List<ByteString>> onCompleted) =>
+    void IClientAgent.SkipHandler(string command, Action<long?, EventCounts, List<ByteString>> onCompleted) =>
         router.Handlers.Do(handlers =>
         {
             List<ByteString> queues = [];
-            long? count = handlers.Skip(command, queues);
+            EventCounts counts = new();
+            long? count = handlers.Skip(command, queues, counts);
             router.Loop.Post(_ =>
             {
                 router.Applications?.OnSkipped(command);
-                onCompleted(count, queues);
+                onCompleted(count, counts, queues);
             });
         });
 

@@ -30,6 +30,30 @@ internal static class QueueJson
         }
     }
 
+    /// <summary>Adds what the clearing of a queue has cancelled and kept to an open object.</summary>
+    public static JsonWriter Cleared(JsonWriter json, QueueChange change) => json
+        .Number("jobs"u8, change.Count)
+        .Number("kept_running"u8, change.KeptRunningCount)
+        .Number("kept_failed"u8, change.KeptFailedCount);
+
+    /// <summary>Adds what a handler has skipped to an open object.</summary>
+    public static JsonWriter Skipped(JsonWriter json, long count, IReadOnlyList<SkippedName> names)
+    {
+        json.Number("skipped"u8, count);
+        if (names.Count == 0)
+        {
+            return json;
+        }
+
+        json.Key("names"u8).BeginArray();
+        foreach (SkippedName name in names)
+        {
+            json.BeginObject().Text("name"u8, name.Name).Number("count"u8, name.Count).EndObject();
+        }
+
+        return json.EndArray();
+    }
+
     /// <summary>Adds the object of one queue.</summary>
     public static JsonWriter Queue(JsonWriter json, QueueSummary queue)
     {

@@ -76,7 +76,7 @@ internal sealed class RpcClient(IConnection connection, TimeSpan responseTimeout
     [
         RpcCommands.Join, RpcCommands.ForceLeave, RpcCommands.Tags, RpcCommands.ListKeys,
         RpcCommands.InstallKey, RpcCommands.UseKey, RpcCommands.RemoveKey, RpcCommands.RotateKeys,
-        RpcCommands.Upload, RpcCommands.UploadPiece,
+        RpcCommands.Upload, RpcCommands.UploadPiece, RpcCommands.ClearQueue, RpcCommands.SkipHandler,
     ];
 
     private readonly Queue<RpcResponse> _records = new();
@@ -392,9 +392,8 @@ internal sealed class RpcClient(IConnection connection, TimeSpan responseTimeout
 
     public HandlerList Handlers() => Read<HandlerList>(Call(RpcCommands.Handlers));
 
-    /// <returns>The number of skipped events.</returns>
-    public long SkipHandler(string command) =>
-        Read<SkipHandlerReply>(Call(RpcCommands.SkipHandler, new(command))).Count;
+    public SkipHandlerReply SkipHandler(string command) =>
+        Read<SkipHandlerReply>(Call(RpcCommands.SkipHandler, new(command)));
 
     /// <summary>The kept names, with the deleted ones.</summary>
     public List<KeptStatus> Kept() => Kept(out _);

@@ -1,9 +1,11 @@
 using System.Collections.Generic;
 using System.Globalization;
+using System.Linq;
 using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
+using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Commands;
@@ -27,7 +29,9 @@ internal sealed class HandlersCommand(FlagSet flags) : ClientCommand(flags)
                                     the list shows it. A run in progress continues, but
                                     the handler stops waiting for a process started
                                     before the agent restarted. Jobs of a one: handler
-                                    are skipped on all nodes. Default: none.
+                                    are skipped on all nodes, in every queue that has
+                                    this command. To empty only one, use
+                                    "serf queue -clear NAME". Default: none.
           -format=text|json         Output format. Default: text.
         {{ConnectionHelp}}
 
@@ -50,10 +54,7 @@ internal sealed class HandlersCommand(FlagSet flags) : ClientCommand(flags)
             context, _skip.IsSet ? "Error skipping events: " : "Error listing handlers: ");
         if (_skip.IsSet)
         {
-            long count = client.SkipHandler(_skip.Value);
-            context.Output.Write(isJson
-                ? new JsonWriter(isIndented: true).BeginObject().Number("skipped"u8, count).EndObject() + "\n"
-                : $"Events passed over: {count}\n");
+            ReportSkipped(context, client.SkipHandler(_skip.Value), isJson);
             return 0;
         }
 
@@ -69,6 +70,31 @@ internal sealed class HandlersCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         return 0;
+    }
+
+    private static void ReportSkipped(CliContext context, SkipHandlerReply reply, bool isJson)
+    {
+        IReadOnlyList<SkippedName> names = reply.Names ?? [];
+        if (isJson)
+        {
+            using JsonWriter json = new(isIndented: true);
+            context.Output.Write(QueueJson.Skipped(json.BeginObject(), reply.Count, names).EndObject() + "\n");
+            return;
+        }
+
+        // Scripts expect only this line on stdout.
+        context.Output.Write($"Events passed over: {reply.Count}\n");
+        context.Output.Flush();
+        foreach (SkippedName name in names)
+        {
+            context.Error.Write($"  {VisibleText.Of(name.Name)}: {name.Count}\n");
+        }
+
+        long rest = reply.Count - names.Sum(static name => name.Count);
+        if (names.Count > 0 && rest > 0)
+        {
+            context.Error.Write($"  not counted by name: {rest}\n");
+        }
     }
 
     private static string Text(IReadOnlyList<HandlerState> handlers)

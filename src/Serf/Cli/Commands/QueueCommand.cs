@@ -24,6 +24,7 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<bool> _retryFailed = flags.AddBool("retry-failed");
     private readonly Flag<string> _cancel = flags.AddText("cancel");
     private readonly Flag<bool> _create = flags.AddBool("create");
+    private readonly Flag<bool> _clear = flags.AddBool("clear");
     private readonly Flag<bool> _delete = flags.AddBool("delete");
     private readonly Flag<bool> _drain = flags.AddBool("drain");
     private readonly Flag<bool> _resume = flags.AddBool("resume");
@@ -57,6 +58,8 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
                                     continues, but is not retried. Default: none.
           -create                   Make NAME a queue before it has a worker.
                                     Default: false.
+          -clear                    Cancel the waiting jobs of NAME. Its workers, and
+                                    its running and failed jobs, stay. Default: false.
           -delete                   Delete the queue NAME and cancel its jobs. It must
                                     not have a worker. Default: false.
           -drain                    Take no more jobs on this node, until -resume or a
@@ -103,8 +106,9 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
         }
         catch (RpcClientException exception) when (exception.Message == RpcNames.UnsupportedCommand)
         {
+            string command = _clear.Value ? "serf queue -clear" : "serf queue";
             throw new CommandException(
-                "Error: the agent does not support 'serf queue', because it is HashiCorp Serf or an older "
+                $"Error: the agent does not support '{command}', because it is HashiCorp Serf or an older "
                 + "Serf.Native. Restart it with this release, or use -rpc-addr to ask another agent");
         }
     }
@@ -118,6 +122,7 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
             : _retryFailed.Value ? changes.RetryFailed(name, _sign)
             : _cancel.IsSet ? changes.Cancel(_cancel.Value)
             : _create.Value ? changes.Create(name)
+            : _clear.Value ? changes.Clear(name)
             : _delete.Value ? changes.Delete(name)
             : _drain.Value || _wait.IsSet ? changes.Drain(_drain.Value, timeout, PollInterval)
             : _resume.Value ? changes.Resume()
@@ -134,12 +139,13 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
             _retryFailed.Value ? "-retry-failed" : "",
             _cancel.IsSet ? "-cancel" : "",
             _create.Value ? "-create" : "",
+            _clear.Value ? "-clear" : "",
             _delete.Value ? "-delete" : "",
             _drain.Value ? "-drain" : _wait.IsSet ? "-wait" : "",
             _resume.Value ? "-resume" : "",
         ];
         actions.RemoveAll(static action => action.Length == 0);
-        bool needsName = _retryFailed.Value || _create.Value || _delete.Value;
+        bool needsName = _retryFailed.Value || _create.Value || _clear.Value || _delete.Value;
         string? error = actions.Count > 1 ? $"{actions[0]} cannot be used with {actions[1]}."
             : Flags.Arguments.Length > 1 ? "Too many command line arguments. Only one queue can be named."
             : Flags.Arguments is [""] || (needsName && Flags.Arguments.IsEmpty)

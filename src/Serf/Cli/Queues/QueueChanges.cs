@@ -66,6 +66,19 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
     public int Create(ByteString name) =>
         Report($"Queue '{name}' exists", client.Change(RpcCommands.CreateQueue, new QueueRequest(name)));
 
+    public int Clear(ByteString name)
+    {
+        QueueChange change = client.Change(RpcCommands.ClearQueue, new QueueRequest(name));
+        string text = $"Cancelled {QueueText.Count(change.Count)} waiting in '{name}'";
+        if (change.KeptRunningCount + change.KeptFailedCount > 0)
+        {
+            text += $"; kept {change.KeptRunningCount} running and {change.KeptFailedCount} failed";
+        }
+
+        using JsonWriter json = new(isIndented: true);
+        return ReportJobs(text, QueueJson.Cleared(json.BeginObject(), change), change, error: null);
+    }
+
     public int Delete(ByteString name)
     {
         QueueChange change = client.Change(RpcCommands.DeleteQueue, new QueueRequest(name));
@@ -117,6 +130,11 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
     {
         using JsonWriter json = new(isIndented: true);
         json.BeginObject().Number("jobs"u8, change.Count).Text("still_running_on"u8, change.Running);
+        return ReportJobs(text, json, change, error);
+    }
+
+    private int ReportJobs(string text, JsonWriter json, QueueChange change, string? error)
+    {
         List<ByteString> failed = [.. change.FailedMembers ?? []];
         QueueJson.FailedMembers(json, failed);
         int exitCode = Report(text, json, change, error);

@@ -7,6 +7,7 @@ using Serf.Cluster.WorkQueue;
 using Serf.Core.Tests.Rpc;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
+using Serf.Rpc.Server;
 using Serf.Tests.Agent.Api.Http;
 using Xunit;
 
@@ -50,6 +51,7 @@ public abstract class PortContractTests
         { "retry-failed mail", "retry 2-00000000000000ff", "retry-jobs mail: 2 jobs, " },
         { $"cancel {Waiting}", $"cancel {Waiting}", $"cancel-job mail: job {Waiting}, " },
         { "create post", "create post", "create-queue post: " },
+        { "clear mail", $"cancel {Waiting}", "clear-queue mail: jobs cancelled: 1, " },
         { "delete mail", "delete mail", "delete-queue mail: jobs cancelled: 3, " },
         { "skip worker", $"cancel {Waiting}", "" },
     };
@@ -104,6 +106,7 @@ public abstract class PortContractTests
     [InlineData($"retry {Failed}", 409, "it is not signed")]
     [InlineData($"retry {Unknown}", 404, "no such job")]
     [InlineData($"cancel {Unknown}", 404, "no such job")]
+    [InlineData("clear post", 404, "there is no queue named 'post'")]
     [InlineData("delete post", 404, "no such queue")]
     [InlineData("query _serf_list-keys", 400, RpcNames.ReservedQueryName)]
     [InlineData("rerun 7", 400, "event ID")]
@@ -144,6 +147,42 @@ public abstract class PortContractTests
 
         AssertFails("delete mail", 503, "wrong key");
         Assert.Empty(Agent.Calls.Concat(Agent.Audits));
+    }
+
+    [Fact]
+    public void A_queue_is_not_cleared_unless_the_agent_knows_its_jobs()
+    {
+        Agent.NotReadyReason = "wrong key";
+        AssertFails("clear mail", 503, "wrong key");
+
+        Agent.NotReadyReason = null;
+        Queues.NamesWithWaitingEvents.Add(Queues.Queues[0].Name);
+        AssertFails("clear mail", 409, "still becoming jobs");
+
+        Queues.Queues[0] = Queues.Queues[0] with { IsQueue = false };
+        AssertFails("clear mail", 409, "serf queue -delete");
+        Assert.Empty(Agent.Calls.Concat(Agent.Audits));
+    }
+
+    [Theory]
+    [InlineData("clear mail")]
+    [InlineData("skip worker")]
+    public void A_backlog_is_cancelled_in_confirmed_batches_that_spare_begun_and_later_jobs(string request)
+    {
+        const int Batch = BacklogCancellation.BatchCountMax;
+        JobInfo waiting = Queues.Open[^1];
+        Queues.Open.AddRange(Enumerable.Range(10, Batch + 2).Select(time => waiting with { Id = new((ulong)time, 1) }));
+        List<int> cancelledCounts = [];
+        Queues.OnConfirm = () =>
+        {
+            Queues.Missing = cancelledCounts.Count == 0 ? "db2 did not confirm it" : null;
+            cancelledCounts.Add(Agent.Calls.Count(call => call.StartsWith("cancel ", StringComparison.Ordinal)));
+            Queues.Open[^1] = Queues.Open[^1] with { Phase = JobPhase.Running };
+            Queues.Open.Add(waiting with { Id = new(2 * Batch, 1) });
+        };
+
+        AssertFails(request, 503, "db2 did not confirm it");
+        Assert.Equal([Batch, Batch + 2], cancelledCounts);
     }
 
     [Fact]

@@ -150,6 +150,7 @@ internal sealed class HttpRouter(
             new("POST /v1/jobs/*/cancel", HttpRight.Token, queues.Cancel),
             new("POST /v1/queues/*/retry", HttpRight.Token, queues.RetryAll),
             new("POST /v1/queues/*/create", HttpRight.Control, queues.Create),
+            new("POST /v1/queues/*/clear", HttpRight.Control, queues.Clear),
             new("POST /v1/queues/*/delete", HttpRight.Control, queues.Delete),
             new("POST /v1/drain", HttpRight.Control, request => queues.SetDraining(request, true)),
             new("POST /v1/resume", HttpRight.Control, request => queues.SetDraining(request, false)),

@@ -643,7 +643,8 @@ public sealed class RpcServerTests : IDisposable
 
         public HandlerList Handlers() => new([], 0);
 
-        public void SkipHandler(string command, Action<long?, List<ByteString>> ended) => ended(null, []);
+        public void SkipHandler(string command, Action<long?, EventCounts, List<ByteString>> ended) =>
+            ended(null, new(), []);
 
         public void AttachEvents(RpcSession session) => Attached.Set();
 

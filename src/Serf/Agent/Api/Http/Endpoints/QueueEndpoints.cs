@@ -64,7 +64,7 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
         return request.Parameters.Rest() ?? ErrorOf(Queues(request).FindQueue(request.Name)) ?? Change(
             request,
             (queues, done) => queues.Retry(failed, result => done(Counted(result))),
-            static (json, count) => json.Number("retried"u8, count));
+            static (json, result) => json.Number("retried"u8, result.Change.Count));
 
         QueueResult Counted(QueueResult result) => result.Refusal is not { } first ? result : result with
         {
@@ -84,6 +84,11 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
     public HttpError? Create(HttpRequest request) =>
         Change(request, (queues, done) => queues.Create(request.Name, done));
 
+    public HttpError? Clear(HttpRequest request) => Change(
+        request,
+        (queues, done) => queues.Clear(request.Name, done),
+        static (json, result) => QueueJson.Cleared(json, result.Change));
+
     public HttpError? Delete(HttpRequest request) =>
         Change(request, (queues, done) => queues.Delete(request.Name, done));
 
@@ -96,7 +101,7 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
         return request.Parameters.Rest() ?? ControlEndpoints.Missing(command.Length == 0, "command") ?? Change(
             request,
             (queues, done) => queues.SkipHandler(command, done),
-            static (json, count) => json.Number("skipped"u8, count));
+            static (json, result) => QueueJson.Skipped(json, result.Change.Count, result.Names));
     }
 
     private static HttpError? ErrorOf(Refusal? refusal) => refusal?.Kind switch
@@ -116,10 +121,10 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
         QueueJson.Node(json, Jobs.IsDraining, Jobs.HeldCount, Jobs.PauseOf(agent.Clock));
 
     /// <summary>Begins a change unless a parameter is left over, and answers with its result.</summary>
-    /// <param name="describe">Adds the keys of the answer, given the count of the result.</param>
+    /// <param name="describe">Adds the keys of the answer, given the result.</param>
     private HttpError? Change(
         HttpRequest request, Action<QueueOperations, Action<QueueResult>> begin,
-        Action<JsonWriter, int>? describe = null)
+        Action<JsonWriter, QueueResult>? describe = null)
     {
         if (request.Parameters.Rest() is { } mistake)
         {
@@ -137,7 +142,7 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
             }
 
             JsonWriter json = new JsonWriter().BeginObject();
-            describe?.Invoke(json, result.Change.Count);
+            describe?.Invoke(json, result);
             QueueJson.FailedMembers(json, [.. result.Change.FailedMembers ?? []]);
             request.Reply(json.EndObject());
         });

@@ -1,0 +1,71 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.WorkQueue;
+
+namespace Serf.Rpc.Server;
+
+/// <summary>
+/// Cancels any number of waiting jobs, in batches that the members confirm one by one. All at once would block the
+/// node's thread, and exceed the updates that a node keeps for its members, which would then run the oldest jobs.
+/// </summary>
+/// <param name="ids">A job that no longer waits at its turn is left alone.</param>
+/// <param name="counts">Receives the cancelled jobs.</param>
+internal sealed class BacklogCancellation(IClientAgent agent, List<EventId> ids, EventCounts counts)
+{
+    public const int BatchCountMax = 4096;
+
+    private int _next;
+
+    public int CancelledCount { get; private set; }
+
+    /// <summary>Null, or why the remaining jobs were not cancelled.</summary>
+    public string? Error { get; private set; }
+
+    /// <summary>Null, or what the first unconfirmed batch has lacked.</summary>
+    public string? Missing { get; private set; }
+
+    /// <param name="onCompleted">Runs after the last batch, which the caller must confirm.</param>
+    public void Run(Action onCompleted)
+    {
+        int end = Math.Min(_next + BatchCountMax, ids.Count);
+        while (_next < end && Error is null)
+        {
+            Cancel(ids[_next++]);
+        }
+
+        if (_next == ids.Count || Error is not null)
+        {
+            onCompleted();
+            return;
+        }
+
+        // A full disk or a silent member must not keep the queue from being emptied.
+        agent.Jobs.Confirm(
+            missing =>
+            {
+                Missing ??= missing;
+                Run(onCompleted);
+            },
+            agent.Clock);
+    }
+
+    private void Cancel(EventId id)
+    {
+        if (agent.Jobs.Find(id) is not { Phase: JobPhase.Waiting } job)
+        {
+            return;
+        }
+
+        Error = agent.Jobs.Cancel(id, agent.Clock);
+        if (Error is null)
+        {
+            CancelledCount++;
+            counts.AddJob(job.Event.Name);
+        }
+        else if (CancelledCount > 0)
+        {
+            Error += $"; jobs cancelled before that: {CancelledCount}";
+        }
+    }
+}
