@@ -52,7 +52,7 @@ internal static partial class Limits
     /// <summary>Events whose handlers are followed at the same time.</summary>
     public const int RunWatchCountMax = 256;
 
-    /// <summary>Signatures that a node remembers: 8 MiB on the disk. Older ones are refused.</summary>
+    /// <summary>Recent signatures that a node remembers: 8 MiB on the disk. It accepts no new older one.</summary>
     public const int UsedSignatureCountMax = 1 << 18;
 
     /// <summary>

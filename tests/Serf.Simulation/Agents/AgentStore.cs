@@ -25,7 +25,8 @@ internal sealed class AgentStore : IKeptHost, IStoreRunner, IStoredResults
     {
         (_agent, Machine machine) = (agent, agent.Machine);
         _thread = Lane.ToDisk(machine.Cluster.World, host);
-        Events = StoreLoader.Open(machine.Store!, new StoreOptions { Node = host.Name, AgeMax = machine.StoreAge }, host);
+        StoreOptions options = new() { Node = host.Name, AgeMax = machine.StoreAge, SizeMax = machine.StoreSize };
+        Events = StoreLoader.Open(machine.Store!, options, host);
         Votes = new VoteStore(
             machine.Votes,
             machine.Votes.RunnerFor(host),

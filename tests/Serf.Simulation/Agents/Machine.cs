@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
+using Serf.Cluster.Store;
 using Serf.Primitives;
 using Serf.Simulation.Handlers;
 using Serf.Simulation.Nodes;
@@ -86,6 +87,9 @@ internal sealed class Machine
     public int? EventSizeMax { get; set; }
 
     public long FileStoreSize { get; set; } = 1 << 30;
+
+    /// <summary>The setting <c>event_store_size</c>.</summary>
+    public long StoreSize { get; set; } = StoreOptions.SizeDefault;
 
     /// <summary>The setting <c>event_store_age</c>.</summary>
     public TimeSpan StoreAge { get; set; } = TimeSpan.FromDays(7);

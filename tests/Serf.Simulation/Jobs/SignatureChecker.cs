@@ -25,7 +25,7 @@ internal sealed class SignatureChecker : AgentObserver
         Require(IsGenuine(run.Event) ? null : $"{run.Agent} runs the unsigned or forged {run.Event.Id}");
 
         UsedSignatures saved = new(new SignatureDisk(run.Agent).Open(), file: null, run.Agent.WallTime);
-        bool isSaved = saved.Find(run.Event.Signature!) is not null;
+        bool isSaved = saved.Find(run.Event.Signature!) is not null || saved.WasAcceptedAt(run.Event.Position);
         Require(isSaved ? null : $"{run.Agent} runs {run.Event.Id} before its signature is on the disk");
     }
 

@@ -10,7 +10,8 @@ namespace Serf.Simulation.Jobs;
 
 /// <summary>
 /// Signed jobs wait for days, through restarts, replays, forgeries and floods of signatures. Each succeeds once: by
-/// itself within its time limit, and otherwise after a signed retry, unless its sender has set a deadline.
+/// itself within its time limit, and otherwise after a signed retry, unless its sender has set a deadline. Every fourth
+/// seed is a <see cref="SignedBacklog"/> instead.
 /// </summary>
 internal sealed class SignedJobWorld
 {
@@ -28,8 +29,6 @@ internal sealed class SignedJobWorld
         _seed = seed;
         _cluster = new(SimCluster.NewWorld(seed, machineCountMax: 3, logs: logs)) { Sights = sights };
         _jobs = new(_cluster);
-        _cluster.Observers.Add(_jobs);
-        _cluster.Observers.Add(new SignatureChecker());
     }
 
     private SimRandom Random => _cluster.Random;
@@ -37,10 +36,11 @@ internal sealed class SignedJobWorld
     private Machine AnyMachine => _cluster.AnyAgent()!.Machine;
 
     /// <returns>Null, or what went wrong.</returns>
-    public string? Run() => Scenarios.Run("-signed", _seed, Play);
+    public string? Run() => Scenarios.Run("-signed", _seed, _seed % 4 == 0 ? new SignedBacklog(_cluster).Play : Play);
 
     private void Play()
     {
+        _cluster.Observers.AddRange([_jobs, new SignatureChecker()]);
         Machine sender = _jobs.AddMachine();
         List<Machine> workers = [_jobs.AddMachine(SignedJobs.Handler), _jobs.AddMachine(SignedJobs.Handler)];
         _cluster.Form(3);

@@ -11,7 +11,7 @@ namespace Serf.Cluster.Signing;
 /// check for the record of an expired signature, and write none.
 /// </summary>
 internal sealed class SignatureFormat() : JournalFormat(
-    version: 1, sizeMax: 2 * Limits.UsedSignatureCountMax * RecordSize,
+    version: 1, sizeMax: 1 << 30,
     afterDamage: "To prevent replays, this node refuses what is signed before its agent has run for 10 minutes")
 {
     private const int RecordSize = UsedSignatures.RecordSize;

@@ -222,7 +222,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     }
 
     /// <summary>Keeps the signatures of jobs when others are forgotten for lack of room.</summary>
-    /// <param name="jobs">Returns the jobs that have not ended, the most important first.</param>
+    /// <param name="jobs">Returns the jobs that have not ended.</param>
     public void KeepSignaturesOf(Func<IEnumerable<UserEvent>> jobs) => used.Jobs = () => jobs()
         .Where(job => job.Signature is not null && _signers.Of(job.Name) is not null)
         .Where(job => !IsKnownAsForged(job))
@@ -262,6 +262,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     {
         Admission found = Verify(signers, userEvent.Signature, userEvent.Content);
         return found.Rejection is not null || found.Validity == Validity.Always ? found
+            : used.WasAcceptedAt(userEvent.Position) ? found
             : used.Find(userEvent.Signature!) is not { } first
                 ? found with { Rejection = TimeError(userEvent.Signature!, userEvent.Name, wallTime) }
             : first == PlaceOf(userEvent) && used.HasTimeOf(userEvent.Signature!) ? found
@@ -314,12 +315,13 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     private static bool MayBeJob(UserEvent userEvent) =>
         userEvent is { Role: EventRole.Plain, Origin: { Class: EventClass.Job or EventClass.Waiting, FirstTime: 0 } };
 
-    // Stands for the position of a job that is not in the event store. No store has that many events.
-    private static ulong JobPlaceOf(UserEvent job) => (job.Id.Mixed >> 2) | (1UL << 63);
+    // Stands for the position of a job that is not in the event store.
+    private static ulong JobPlaceOf(UserEvent job) => (job.Id.Mixed >> 2) | SignatureUse.JobBit;
 
     // A job that has a record was verified with a key that may be listed again.
     private bool IsKnownAsForged(UserEvent job) =>
-        job.Admission is { Signer: null } && used.Find(job.Signature!) != PlaceOfJob(job);
+        job.Admission is { Signer: null } && used.Find(job.Signature!) != PlaceOfJob(job)
+        && !used.WasAcceptedAt(job.Position);
 
     private ulong PlaceOfJob(UserEvent job) => job.IsStored ? PlaceOf(job) : JobPlaceOf(job);
 
@@ -385,26 +387,37 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         return validity.IsEarlyAt(wallTime) ? Early : null;
     }
 
-    private Admission Admit(List<Signer> signers, UserEvent userEvent, ulong position, long wallTime) =>
-        _verified.Remove(userEvent, out (List<Signer> Signers, Admission Found) ahead) && ahead.Signers == signers
-            ? AdmitVerified(ahead.Found, userEvent.Signature, userEvent.Content, position, wallTime)
-            : Admit(signers, userEvent.Signature, userEvent.Content, position, wallTime);
+    private Admission Admit(List<Signer> signers, UserEvent userEvent, ulong position, long wallTime)
+    {
+        Admission found =
+            _verified.Remove(userEvent, out (List<Signer> Signers, Admission Found) ahead) && ahead.Signers == signers
+                ? ahead.Found
+                : Verify(signers, userEvent.Signature, userEvent.Content);
+        ulong? storedAt = userEvent.IsStored ? userEvent.Position : null;
+        return AdmitVerified(found, userEvent.Signature, userEvent.Content, position, storedAt, wallTime);
+    }
 
     private Admission Admit(
         List<Signer> signers, Signature? signature, in SignedContent content, ulong position, long wallTime) =>
-        AdmitVerified(Verify(signers, signature, content), signature, content, position, wallTime);
+        AdmitVerified(Verify(signers, signature, content), signature, content, position, storedAt: null, wallTime);
 
     private Admission AdmitVerified(
-        Admission found, Signature? signature, in SignedContent content, ulong position, long wallTime)
+        Admission found, Signature? signature, in SignedContent content, ulong position, ulong? storedAt, long wallTime)
     {
         if (found.Rejection is not null || content.Kind == SignedKind.Record)
         {
             return found;
         }
 
+        // Only the record would tell whether it was in doubt.
+        if (storedAt is { } stored && used.WasAcceptedAt(stored))
+        {
+            return AdmitAgain(found, mayBeInDoubt: true, wallTime);
+        }
+
         if (used.Find(signature!) is not { } first)
         {
-            return AdmitNew(found, signature!, content.Name, position, wallTime);
+            return AdmitNew(found, signature!, content.Name, position, storedAt, wallTime);
         }
 
         // Only the store delivers the same event twice: each handler reads it from the store after a restart.
@@ -413,11 +426,22 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
             return found with { Rejection = Replayed };
         }
 
-        string? doubt = used.WasInDoubt(signature!) ? ClockError(found.Validity, wallTime) : null;
+        if (storedAt is not null)
+        {
+            used.RecordStored(signature!, storedAt.Value, wallTime);
+        }
+
+        return AdmitAgain(found, used.WasInDoubt(signature!), wallTime);
+    }
+
+    private Admission AdmitAgain(Admission found, bool mayBeInDoubt, long wallTime)
+    {
+        string? doubt = mayBeInDoubt ? ClockError(found.Validity, wallTime) : null;
         return found with { Rejection = doubt, IsInDoubt = doubt is not null, Number = used.AddedCount };
     }
 
-    private Admission AdmitNew(Admission found, Signature signature, ByteString name, ulong position, long wallTime)
+    private Admission AdmitNew(
+        Admission found, Signature signature, ByteString name, ulong position, ulong? storedAt, long wallTime)
     {
         string? rejection = TimeError(signature, name, wallTime);
 
@@ -429,7 +453,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
             return found with { Rejection = rejection };
         }
 
-        used.Add(signature, name, position, wallTime, isInDoubt);
+        used.Add(signature, name, position, wallTime, isInDoubt, storedAt);
         return found with { Rejection = rejection, IsInDoubt = isInDoubt, Number = used.AddedCount };
     }
 

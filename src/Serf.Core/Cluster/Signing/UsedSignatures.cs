@@ -30,22 +30,20 @@ internal sealed class UsedSignatures
 {
     public const int RecordSize = 4 * sizeof(ulong);
 
-    // The expired signature of a request is kept this long, in case the clock is set back.
-    private const long GraceMilliseconds = 24 * 60 * 60 * 1000;
     private const int CountMin = 1024;
 
     // The fingerprint of a record that stands for those that were lost. It is the text "damaged\n".
     private const ulong LossMark = 0x0A64_6567_616D_6164;
 
-    // In a position: the event was in doubt when it came. Releases before 1.20 therefore take it for a replay.
-    private const ulong DoubtBit = 1UL << 62;
-
-    private readonly Dictionary<ulong, Use> _uses = [];
+    private readonly Dictionary<ulong, SignatureUse> _uses = [];
+    private readonly AcceptedPositions _accepted = new();
     private readonly long _openedAt;
     private readonly Func<long>? _runTime;
     private readonly ISignatureFile? _file;
     private readonly int _countMax;
     private readonly NameFloors _floors;
+
+    private Func<ulong> _firstStored = static () => Store.EventStore.NoPosition;
 
     // The first new signature rewrites the file, so that the host knows the whole body.
     private int _tidyCount;
@@ -68,9 +66,17 @@ internal sealed class UsedSignatures
         while (parts.Rest.Length >= RecordSize)
         {
             ulong fingerprint = parts.Fixed(sizeof(ulong));
-            _uses.TryAdd(fingerprint, new(
-                fingerprint, parts.Fixed(sizeof(ulong)), (long)parts.Fixed(sizeof(ulong)),
-                (long)parts.Fixed(sizeof(ulong))));
+            ulong place = parts.Fixed(sizeof(ulong));
+            long signedAt = (long)parts.Fixed(sizeof(ulong));
+            long last = (long)parts.Fixed(sizeof(ulong));
+            if (last == AcceptedPositions.Mark)
+            {
+                _accepted.AddWord(fingerprint, place);
+            }
+            else
+            {
+                _uses[fingerprint] = new(fingerprint, place, signedAt, last);
+            }
         }
 
         bool isMarked = _uses.Remove(LossMark);
@@ -79,7 +85,8 @@ internal sealed class UsedSignatures
         _floors = new(file is null || IsRecovering ? 0 : floor);
         if (IsRecovering)
         {
-            Rewrite(wallTime);
+            // Nobody has said yet which records the store and the jobs need.
+            Write(Current(wallTime), wallTime);
         }
     }
 
@@ -100,8 +107,19 @@ internal sealed class UsedSignatures
 
     private int KeptCountMax => _countMax * 3 / 4;
 
-    // This leaves a sixth of the room to recent signatures, so that the floor stays behind the present.
-    private int SparedCountMax => KeptCountMax * 5 / 6;
+    /// <summary>Keeps what is known of the events in a store, for as long as it has them.</summary>
+    /// <param name="first">Returns its first position.</param>
+    /// <param name="end">Its end at the start. After damage, other events get the positions from there on.</param>
+    public void FollowStore(Func<ulong> first, ulong end, long wallTime)
+    {
+        _firstStored = first;
+        List<SignatureUse> lost = [.. _uses.Values.Where(use => use.StoredAt >= end)];
+        lost.ForEach(static use => use.StoredAt = null);
+        if (_accepted.ClearFrom(end) || lost.Count > 0)
+        {
+            Write(Current(wallTime), wallTime);
+        }
+    }
 
     /// <summary>The milliseconds for which the agent has run. May be called from any thread.</summary>
     public long RunTimeAt(long wallTime) => _runTime?.Invoke() ?? (wallTime - _openedAt);
@@ -139,25 +157,46 @@ internal sealed class UsedSignatures
     /// The position of the event that first carried the signature; null if the signature is new.
     /// </returns>
     public ulong? Find(Signature signature) =>
-        _uses.TryGetValue(signature.Fingerprint, out Use? use) ? use.Position : null;
+        _uses.TryGetValue(signature.Fingerprint, out SignatureUse? use) ? use.Position : null;
+
+    /// <summary>The event at this position was the first with its signature, whose record was dropped since.</summary>
+    public bool WasAcceptedAt(ulong position) => _accepted.Contains(position);
+
+    /// <summary>The store has the event of a verified signature, which may be recorded under a job's place.</summary>
+    public void RecordStored(Signature signature, ulong position, long wallTime)
+    {
+        if (_uses.TryGetValue(signature.Fingerprint, out SignatureUse? use) && use.StoredAt is null)
+        {
+            use.StoredAt = position;
+            Save(use, wallTime);
+        }
+    }
 
     /// <summary>False if the record is from one of the <see cref="Jobs"/> whose time was forged.</summary>
     public bool HasTimeOf(Signature signature) => _uses[signature.Fingerprint].SignedAt == signature.SignedAt;
 
     /// <summary>The signature was recorded without a verdict about its time.</summary>
     public bool WasInDoubt(Signature signature) =>
-        _uses.TryGetValue(signature.Fingerprint, out Use? use) && use.WasInDoubt;
+        _uses.TryGetValue(signature.Fingerprint, out SignatureUse? use) && use.WasInDoubt;
 
     /// <param name="position">The position of the event, or <see cref="Store.EventStore.NoPosition"/>.</param>
     /// <param name="name">The name that the signature covers.</param>
-    public void Add(Signature signature, ByteString name, ulong position, long wallTime, bool isInDoubt = false)
+    /// <param name="storedAt">The position in the store, if the other one may be a job's place.</param>
+    public void Add(
+        Signature signature, ByteString name, ulong position, long wallTime, bool isInDoubt = false,
+        ulong? storedAt = null)
     {
-        ulong place = isInDoubt ? position | DoubtBit : position;
-        Use use = new(signature.Fingerprint, place, signature.SignedAt, signature.ExpiresAt)
+        ulong place = isInDoubt ? position | SignatureUse.DoubtBit : position;
+        SignatureUse use = new(signature.Fingerprint, place, signature.SignedAt, signature.ExpiresAt)
         {
             KnownSince = RunTimeAt(wallTime),
             Group = NameFloors.GroupOf(name),
         };
+        if (storedAt is not null && storedAt != position)
+        {
+            use.StoredAt = storedAt;
+        }
+
         _uses.Add(use.Fingerprint, use);
         long floor = FloorAt(wallTime);
         if (IsRecovering && use.SignedAt >= floor && use.SignedAt <= wallTime + SignatureGate.LeadMillisecondsMax)
@@ -168,6 +207,11 @@ internal sealed class UsedSignatures
             return;
         }
 
+        Save(use, wallTime);
+    }
+
+    private void Save(SignatureUse use, long wallTime)
+    {
         if (_uses.Count > _tidyCount)
         {
             Rewrite(wallTime);
@@ -181,26 +225,39 @@ internal sealed class UsedSignatures
 
     private void Rewrite(long wallTime)
     {
-        long runTime = RunTimeAt(wallTime);
-        List<Use> kept = _uses.Values.Where(use => !use.IsObsolete(wallTime, runTime)).ToList();
-        kept.Sort(static (one, other) => one.SignedAt != other.SignedAt
-            ? one.SignedAt.CompareTo(other.SignedAt)
-            : one.Fingerprint.CompareTo(other.Fingerprint));
+        List<SignatureUse> kept = Current(wallTime);
         if (kept.Count > KeptCountMax)
         {
             ForgetOldest(kept, wallTime);
         }
 
-        _tidyCount = Math.Min(Math.Max(2 * kept.Count, CountMin), _countMax);
+        Write(kept, wallTime);
+    }
+
+    /// <returns>The oldest first.</returns>
+    private List<SignatureUse> Current(long wallTime)
+    {
+        long runTime = RunTimeAt(wallTime);
+        List<SignatureUse> uses = _uses.Values.Where(use => !use.IsObsolete(wallTime, runTime)).ToList();
+        uses.Sort(static (one, other) => one.SignedAt != other.SignedAt
+            ? one.SignedAt.CompareTo(other.SignedAt)
+            : one.Fingerprint.CompareTo(other.Fingerprint));
+        return uses;
+    }
+
+    private void Write(List<SignatureUse> kept, long wallTime)
+    {
+        _tidyCount = Math.Min(Math.Max(2 * kept.Count, CountMin), Math.Max(_countMax, kept.Count + (kept.Count / 5)));
         _uses.Clear();
         using ByteBuffer output = new();
         Varint.WriteFixed((ulong)(IsRecovering ? FloorAt(wallTime) : FixedFloor), sizeof(ulong), output);
         if (IsRecovering)
         {
-            new Use(LossMark, place: 0, signedAt: 0, expiresAt: 0).Write(output);
+            new SignatureUse(LossMark, place: 0, signedAt: 0, last: 0).Write(output);
         }
 
-        foreach (Use use in kept)
+        _accepted.Write(output);
+        foreach (SignatureUse use in kept)
         {
             _uses.Add(use.Fingerprint, use);
             use.Write(output);
@@ -210,76 +267,46 @@ internal sealed class UsedSignatures
     }
 
     /// <param name="kept">The oldest first.</param>
-    private void ForgetOldest(List<Use> kept, long wallTime)
+    private void ForgetOldest(List<SignatureUse> kept, long wallTime)
     {
-        List<Use> spared = [.. UsesOfJobs(wallTime).Concat(UsesOfRareNames(kept))
-            .DistinctBy(static use => use.Fingerprint).Take(SparedCountMax)];
-        kept.RemoveAll(spared.ToHashSet().Contains);
-        int excess = kept.Count + spared.Count - KeptCountMax;
-        kept[..excess].ForEach(use => _floors.Raise(use.Group, use.SignedAt + 1));
-        kept.RemoveRange(0, excess);
-        kept.AddRange(spared.FindAll(use => use.SignedAt < _floors.Highest || _uses.ContainsKey(use.Fingerprint)));
-    }
+        ulong first = _firstStored();
 
-    // A node that catches up learns only afterwards which of the events are jobs.
-    private IEnumerable<Use> UsesOfRareNames(List<Use> kept) => kept
-        .GroupBy(static use => use.Group)
-        .Where(group => group.Key != NameFloors.AnyName && group.Count() <= KeptCountMax / 6)
-        .OrderBy(static group => group.Count())
-        .SelectMany(static group => group)
-        .Take(KeptCountMax / 6);
+        // A node that catches up learns only afterwards which of the events are jobs.
+        IEnumerable<SignatureUse> missed = kept.Where(use => use.StoredAt >= first && use.StoredAt != use.Position);
+        List<SignatureUse> needed = [.. UsesOfJobs(wallTime).Concat(missed).DistinctBy(static use => use.Fingerprint)];
+        kept.RemoveAll(needed.ToHashSet().Contains);
+        int excess = Math.Max(kept.Count - KeptCountMax, 0);
+        _accepted.DropBefore(first);
+        foreach (SignatureUse use in kept[..excess])
+        {
+            _floors.Raise(use.Group, use.SignedAt + 1);
+            if (use.StoredAt is { } position && position >= first)
+            {
+                _accepted.Add(position);
+            }
+        }
+
+        kept.RemoveRange(0, excess);
+        kept.AddRange(needed.FindAll(use => use.SignedAt < _floors.Highest || _uses.ContainsKey(use.Fingerprint)));
+    }
 
     // A job from a member's table has no record until this node takes it, and the floor may have passed it by then.
     // Verifying a whole table here would stall the node, and each job is verified before its run.
-    private IEnumerable<Use> UsesOfJobs(long wallTime)
+    private IEnumerable<SignatureUse> UsesOfJobs(long wallTime)
     {
         long floor = FloorAt(wallTime);
         foreach ((Signature signature, ulong position) in Jobs())
         {
             bool isReserved = signature.Fingerprint == LossMark || SignatureFormat.LooksLikeCheck(signature);
-            if (_uses.TryGetValue(signature.Fingerprint, out Use? use))
+            if (_uses.TryGetValue(signature.Fingerprint, out SignatureUse? use))
             {
                 yield return use;
             }
-            else if (signature.SignedAt >= floor && !IsRecovering && !isReserved)
+            else if (WasAcceptedAt(position) || (signature.SignedAt >= floor && !IsRecovering && !isReserved))
             {
-                yield return new(signature.Fingerprint, position | DoubtBit, signature.SignedAt, signature.ExpiresAt);
+                ulong place = position | SignatureUse.DoubtBit;
+                yield return new(signature.Fingerprint, place, signature.SignedAt, signature.ExpiresAt);
             }
-        }
-    }
-
-    private sealed class Use(ulong fingerprint, ulong place, long signedAt, long expiresAt)
-    {
-        public ulong Fingerprint => fingerprint;
-
-        public ulong Position => WasInDoubt ? place & ~DoubtBit : place;
-
-        public bool WasInDoubt => place != Store.EventStore.NoPosition && (place & DoubtBit) != 0;
-
-        public long SignedAt => signedAt;
-
-        public long ExpiresAt => expiresAt;
-
-        /// <summary>See <see cref="NameFloors"/>. The file does not have it.</summary>
-        public int Group { get; init; }
-
-        /// <summary>The agent's run time when it got the signature; 0 if an earlier agent did.</summary>
-        public long KnownSince { get; init; }
-
-        // The signature of an event stays after its expiry, or a retry could renew its replay as a job.
-        private bool IsOfRequest =>
-            place == Store.EventStore.NoPosition && expiresAt - signedAt <= Signature.RequestLimit.TotalMilliseconds;
-
-        // The monotonic clock must agree, because a wall clock that is ahead will be set back.
-        public bool IsObsolete(long wallTime, long runTime) => IsOfRequest && expiresAt + GraceMilliseconds <= wallTime
-            && runTime - KnownSince >= expiresAt - signedAt + SignatureGate.LeadMillisecondsMax;
-
-        public void Write(ByteBuffer output)
-        {
-            Varint.WriteFixed(fingerprint, sizeof(ulong), output);
-            Varint.WriteFixed(place, sizeof(ulong), output);
-            Varint.WriteFixed((ulong)signedAt, sizeof(ulong), output);
-            Varint.WriteFixed((ulong)expiresAt, sizeof(ulong), output);
         }
     }
 }

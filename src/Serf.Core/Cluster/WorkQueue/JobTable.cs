@@ -70,11 +70,10 @@ internal sealed partial class JobTable(long room)
         }
     }
 
-    /// <summary>The events of the open and the failed jobs.</summary>
-    public IEnumerable<UserEvent> EventsOfShortQueuesFirst() => Queues
-        .OrderBy(static queue => queue.Open.Count + queue.Failed.Count)
-        .SelectMany(static queue => queue.Open.Concat(queue.Failed))
-        .Select(static job => job.Event);
+    /// <summary>The events of the open and the failed jobs, and the copies of waiting events.</summary>
+    public IEnumerable<UserEvent> Events() => Queues.SelectMany(static queue => queue.Open.Concat(queue.Failed)
+        .Select(static job => job.Event)
+        .Concat(queue.Waiting?.Copies.Select(static copy => copy.Event) ?? []));
 
     public Job? Find(EventId id) => _jobs.GetValueOrDefault(id);
 

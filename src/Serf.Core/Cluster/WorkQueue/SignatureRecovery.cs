@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
+using Serf.Cluster.Store.Pipeline;
 
 namespace Serf.Cluster.WorkQueue;
 
@@ -10,9 +11,16 @@ namespace Serf.Cluster.WorkQueue;
 /// </summary>
 internal static class SignatureRecovery
 {
-    /// <param name="unrecorded">Is emptied.</param>
-    public static void Run(NodeContext node, JobTable table, Queue<UserEvent> unrecorded)
+    /// <param name="store">Null for none.</param>
+    public static void Run(NodeContext node, JobTable table, StoreWriter? store, ulong storeEnd)
     {
+        if (store is null)
+        {
+            return;
+        }
+
+        node.Effects.Gate?.Used.FollowStore(() => store.FirstPosition, storeEnd, node.WallTime);
+        Queue<UserEvent> unrecorded = store.Unrecorded;
         while (unrecorded.TryDequeue(out UserEvent? stored))
         {
             if (MayRunElsewhere(table, stored))

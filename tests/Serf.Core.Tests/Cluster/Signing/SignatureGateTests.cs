@@ -270,18 +270,73 @@ public sealed class SignatureGateTests : ISignatureFile
     }
 
     [Fact]
-    public void The_signatures_of_jobs_stay_within_the_bound()
+    public void All_jobs_keep_their_signatures()
     {
         _gate = Open(countMax: 16);
         UserEvent[] jobs = [.. Enumerable.Range(0, 50).Select(index => Event("deploy", position: (ulong)index))];
         _gate.KeepSignaturesOf(() => jobs);
         Assert.All(jobs, job => Assert.Null(_gate.Admit(job, Start)!.Rejection));
-        Assert.InRange(_file.Length, 1, 17 * UsedSignatures.RecordSize);
 
         _gate = Open(countMax: 16);
-        Assert.Null(_gate.Admit(jobs[0], Start)!.Rejection);
+        Assert.All(jobs, job => Assert.Null(_gate.Admit(job, Start)!.Rejection));
         Array.ForEach(jobs, static job => job.Position += 100);
         Assert.All(jobs, job => Assert.NotNull(_gate.Admit(job, Start)!.Rejection));
+    }
+
+    [Fact]
+    public void Stored_events_stay_accepted_at_a_bit_each_until_the_store_drops_them()
+    {
+        ulong first = 0;
+        UserEvent[] events = AdmitBacklog(640, () => first);
+        Assert.InRange(_file.Length, 1, (17 + 10) * UsedSignatures.RecordSize);
+        SignatureGate restarted = Open(countMax: 16);
+        Assert.All(events, stored => Assert.Null(restarted.Admit(stored, Start)!.Rejection));
+        Assert.All(events, stored => Assert.NotNull(restarted.Admit(CopyOf(stored, 1000), Start)!.Rejection));
+
+        // A waiting event has become a job, which outlives it.
+        _gate.KeepSignaturesOf(() => [events[0]]);
+        first = 640;
+        Assert.All(new int[20], _ => Assert.Null(_gate.Admit(Event("deploy"), Start)!.Rejection));
+        Assert.InRange(_file.Length, 1, 17 * UsedSignatures.RecordSize);
+        Assert.Null(Open().Admit(events[0], Start)!.Rejection);
+    }
+
+    [Theory]
+    [InlineData(10)]
+    [InlineData(99)]
+    public void A_replay_gains_nothing_from_a_position_that_a_damaged_store_uses_again(ulong end)
+    {
+        UserEvent[] events = AdmitBacklog(100, () => 0);
+        Open(countMax: 16).Used.FollowStore(() => 0, end, Start);
+        _gate = Open(countMax: 16);
+        _gate.Used.FollowStore(() => 0, end + 1, Start);
+        Assert.All(new int[40], _ => Assert.Null(_gate.Admit(Event("deploy"), Start)!.Rejection));
+
+        Assert.NotNull(_gate.Admit(CopyOf(events[0], end), Start)!.Rejection);
+        Assert.Null(_gate.Admit(events[end - 1], Start)!.Rejection);
+    }
+
+    [Fact]
+    public void A_job_from_a_table_stays_accepted_for_other_handlers_while_its_event_is_stored()
+    {
+        UserEvent job = Event("deploy");
+        Assert.Null(_gate.AdmitJob(job, retry: default, Start).Admission!.Rejection);
+        Assert.Null(_gate.AdmitArrival(CopyOf(job, 500), Start)!.Rejection);
+
+        AdmitBacklog(100, () => 0);
+
+        Assert.Null(Open().Admit(CopyOf(job, 500), Start)!.Rejection);
+    }
+
+    [Fact]
+    public void The_bits_of_release_1_23_are_read()
+    {
+        byte[] body = Convert.FromHexString(
+            "0000000000000000" + "4000000000000000" + "0500000000000000" + "0000000000000000" + "FFFFFFFFFFFFFFFF");
+        SignatureFormat format = new();
+        UsedSignatures used = new(format.Unwrap(format.Wrap(body)), this, Start);
+
+        Assert.Equal([64, 66], Enumerable.Range(0, 200).Where(position => used.WasAcceptedAt((ulong)position)));
     }
 
     [Fact]
@@ -475,6 +530,18 @@ public sealed class SignatureGateTests : ISignatureFile
 
     private static Signers Of(params (string Name, byte[] Key)[] entries) => new(entries.Select(entry =>
         KeyValuePair.Create(entry.Name, (List<string>)[$"{(entry.Key == _anna ? "anna" : "bob")}:{Convert.ToBase64String(entry.Key)}"])));
+
+    private static UserEvent CopyOf(UserEvent signed, ulong position) =>
+        new(signed.LamportTime, signed.WireName, signed.Payload, false) { Position = position };
+
+    private UserEvent[] AdmitBacklog(int count, Func<ulong> first)
+    {
+        _gate = Open(countMax: 16);
+        _gate.Used.FollowStore(first, end: 1000, Start);
+        UserEvent[] events = [.. Enumerable.Range(0, count).Select(index => Event("deploy", position: (ulong)index))];
+        Assert.All(events, stored => Assert.Null(_gate.Admit(stored, Start)!.Rejection));
+        return events;
+    }
 
     private SignatureGate Open(int countMax = 1000) => Open(new FileContent(_file), Start, countMax);
 
