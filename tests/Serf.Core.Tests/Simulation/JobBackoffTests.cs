@@ -13,11 +13,10 @@ namespace Serf.Core.Tests.Simulation;
 public sealed class JobBackoffTests
 {
     [Theory]
-    [InlineData(1, 0)]
     [InlineData(1, 1)]
-    [InlineData(2, 0)]
+    [InlineData(2, 1)]
     [InlineData(2, 2)]
-    public void Good_jobs_that_arrive_behind_bad_ones_run_within_seconds(int workerCount, int retries)
+    public void With_a_retry_good_jobs_that_arrive_behind_bad_ones_run_within_seconds(int workerCount, int retries)
     {
         JobScript script = Found(workerCount, retries);
         Send(script, 200, fails: true);
@@ -31,9 +30,9 @@ public sealed class JobBackoffTests
     }
 
     [Theory]
-    [InlineData(1, 1)]
+    [InlineData(1, 2)]
     [InlineData(2, 2)]
-    public void With_retries_good_jobs_run_wherever_they_stand_among_bad_ones(int workerCount, int retries)
+    public void With_two_retries_good_jobs_run_wherever_they_stand_among_bad_ones(int workerCount, int retries)
     {
         JobScript script = Found(workerCount, retries);
         List<SimJob> jobs = Send(script, 200, fails: true);
@@ -62,9 +61,9 @@ public sealed class JobBackoffTests
 
     [Theory]
     [InlineData(1, 0, 83)]
-    [InlineData(1, 1, 90)]
+    [InlineData(1, 1, 100)]
     [InlineData(2, 0, 66)]
-    [InlineData(2, 2, 90)]
+    [InlineData(2, 2, 100)]
     public void An_outage_of_five_minutes_spares_the_backlog(int workerCount, int retries, int sparedCountMin)
     {
         JobScript script = Found(workerCount, retries);
@@ -142,7 +141,7 @@ public sealed class JobBackoffTests
     [Fact]
     public void Beside_a_worker_of_an_earlier_release_the_backlog_keeps_its_first_attempts()
     {
-        JobScript script = Found(workerCount: 2, retries: 1, lastRelease: new ProgramRelease(1, 21, 0));
+        JobScript script = Found(workerCount: 2, retries: 2, lastRelease: new ProgramRelease(1, 21, 0));
         List<SimJob> jobs = Send(script, 100, fails: true);
         script.Run(160);
 

@@ -62,6 +62,9 @@ internal abstract class JobLease(int failureCount)
     /// <summary>Runs that have failed since the job was sent, or since the last requested retry.</summary>
     public int FailureCount { get; } = failureCount;
 
+    /// <summary>Those that the handler allows. It sets them before it finishes a failed run.</summary>
+    public int Retries { get; set; }
+
     /// <summary>The job's age by the monotonic clock; the highest value if only the wall clock can tell.</summary>
     public TimeSpan Age { get; init; } = TimeSpan.MaxValue;
 

@@ -1,4 +1,3 @@
-using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Handlers;
@@ -17,17 +16,18 @@ internal sealed class BackoffPolicy(NodeContext node, WorkerRegistry registry, J
     // Bounds the time of a search, and the jobs that lose an attempt in an outage.
     private const int SearchCountMax = 10_000;
 
-    // The newest job may be on its last attempt, so an outage must not fail each one that arrives.
-    private static readonly TimeSpan _newestInterval = TimeSpan.FromSeconds(5);
+    // The runs that the pauses allow in five minutes. A worker with more jobs has a backlog.
+    private const int FewCountMax = 10;
 
-    /// <summary>The jobs for the run after a pause. Retries are kept for the time after an outage.</summary>
+    /// <summary>The jobs for the run after a pause. Those with the most attempts left come first.</summary>
     /// <param name="point">See <see cref="WorkerBackoff.Probe"/>.</param>
     public static IEnumerable<Job> ProbeJobs(JobQueue queue, double point) =>
-        queue.OpenBackwardsFrom(point).Union(queue.Open).Take(SearchCountMax).Where(IsUntried);
+        queue.OpenBackwardsFrom(point).Union(queue.Open).Take(SearchCountMax)
+            .OrderBy(static job => IsUntried(job) ? -1 : job.State.FailureCount);
 
     /// <summary>A run has ended. The job still has the state of that run.</summary>
-    /// <param name="isOver">The job gets no further attempt.</param>
-    public void RecordOutcome(Job job, RunOutcome outcome, bool isOver, Instant now)
+    /// <param name="retries">Those that its handler allows.</param>
+    public void RecordOutcome(Job job, RunOutcome outcome, int retries, Instant now)
     {
         WorkerBackoff backoff = job.Queue.Backoff;
         bool wasActive = backoff.IsActive(now);
@@ -37,14 +37,12 @@ internal sealed class BackoffPolicy(NodeContext node, WorkerRegistry registry, J
         }
         else if (outcome is { IsAttempt: true, IsFinal: false, IsDisconnected: false })
         {
-            backoff.RecordFailedJob(job, isOver, now);
-            if (job.State.FailedOn.Length == 0)
+            backoff.RecordFailedJob(job, retries, now);
+
+            // A few bad jobs are soon given up, while a backlog keeps its retries.
+            if (IsUntried(job) || HasBacklog(job.Queue, registry.WorkersOf(job.Queue.Name)))
             {
-                backoff.RecordFailure(outcome.Duration, now);
-            }
-            else
-            {
-                backoff.RecordFailedRetry(outcome.Duration, ShareOf(job.Queue), now);
+                backoff.Count(outcome.Duration, now);
             }
         }
 
@@ -60,51 +58,40 @@ internal sealed class BackoffPolicy(NodeContext node, WorkerRegistry registry, J
         }
     }
 
-    /// <summary>The jobs that this node may take during its pause. No healthy worker could take them.</summary>
+    /// <summary>
+    /// The jobs that a handler may take during the pause. Such a run never uses a job's last attempt. It also leaves
+    /// other attempts for the runs after the pauses, or a long outage would fail one job with each of those.
+    /// </summary>
     /// <param name="queue">It has open jobs.</param>
-    public IEnumerable<Job> ExemptJobs(JobQueue queue, Instant now)
+    public IEnumerable<Job> ExemptJobs(JobConsumer consumer, JobQueue queue, Instant now)
     {
+        int retries = queue.Backoff.RetriesOf(consumer);
+        if (retries == 0)
+        {
+            return [];
+        }
+
         List<QueuePeer> others = registry.WorkersOf(queue.Name);
+        IEnumerable<Job> untried = queue.Open.Take(SearchCountMax).Where(IsUntried);
         Job newest = queue.Open.Max!;
-        bool triesNewest = IsUntried(newest)
-            && newest.Id.Time > queue.Backoff.NewestFailedTime
-            && queue.Backoff.NewestFailedAt + _newestInterval <= now;
-        if (triesNewest && attempts.IsBestWorker(newest, others, now))
+        List<Job> arrived = IsUntried(newest) && newest.Id.Time > queue.Backoff.NewestFailedTime ? [newest] : [];
+
+        // The runs after the pauses can be second attempts, if all workers pause after those.
+        if (retries >= 2 && HasBacklog(queue, others)
+            && others.TrueForAll(static peer => peer.Member.Release.PausesBetweenRetries))
         {
-            yield return newest;
+            return arrived.Union(untried.Where(job => job.AddedAt < queue.Backoff.OverdueAt)).Where(Suits);
         }
 
-        // A long outage would fail the whole backlog.
-        if (queue.Backoff.LacksRetries)
-        {
-            yield break;
-        }
+        // They must be first attempts.
+        return arrived.Count > 0 && untried.Skip(FewCountMax).Any() ? arrived.Where(Suits) : [];
 
-        // Such a worker would use up the remaining attempts of all jobs that have failed once.
-        if (others.Exists(static peer => !peer.Member.Release.PausesBetweenRetries))
-        {
-            yield break;
-        }
-
-        int lookCount = 0;
-        foreach (Job job in queue.Open)
-        {
-            lookCount++;
-            if (lookCount > SearchCountMax || (triesNewest && job == newest))
-            {
-                yield break;
-            }
-
-            // During a short outage, the untried jobs are needed as probes.
-            bool isOverdue = job.AddedAt < queue.Backoff.OverdueAt;
-            if (isOverdue && IsUntried(job) && attempts.IsBestWorker(job, others, now))
-            {
-                yield return job;
-            }
-        }
+        // No healthy worker could take it.
+        bool Suits(Job job) => attempts.IsBestWorker(job, others, now);
     }
 
     private static bool IsUntried(Job job) => job.State.FailedOn.Length == 0;
 
-    private int ShareOf(JobQueue queue) => queue.Open.Count / (registry.WorkersOf(queue.Name).Count + 1);
+    private static bool HasBacklog(JobQueue queue, List<QueuePeer> others) =>
+        queue.Open.Count / (others.Count + 1) > FewCountMax;
 }

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Primitives;
 
 namespace Serf.Cluster.WorkQueue;
@@ -12,9 +13,6 @@ internal sealed class WorkerBackoff
     private const int ToleranceMin = 3;
     private const int ToleranceMax = 32;
 
-    // The runs that the pauses allow in a short outage. So many jobs have had their pauses with their first runs.
-    private const int OutageRunCount = 10;
-
     private static readonly Backoff _backoff = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30));
 
     // A node that has had no job for this long after its pause counts as healthy again. A raised tolerance
@@ -24,14 +22,14 @@ internal sealed class WorkerBackoff
     // For this long, failures are taken for an outage that will pass.
     private static readonly TimeSpan _outageTime = TimeSpan.FromMinutes(2);
 
+    // Of the handlers that have failed since the last success or reload.
+    private readonly Dictionary<JobConsumer, int> _retries = [];
+
     // The failure in a row with which the backoff begins.
     private int _tolerance = ToleranceMin;
     private Instant _tolerantUntil = Instant.LongAgo;
     private Instant _activeSince = Instant.LongAgo;
     private Instant _pausedAt = Instant.LongAgo;
-
-    // Since the last success or failed first run.
-    private int _failedRetryCount;
 
     /// <summary>The failed runs that count against this node, since its last success.</summary>
     public int FailureCount { get; private set; }
@@ -44,12 +42,6 @@ internal sealed class WorkerBackoff
 
     /// <summary>The highest Lamport time of a job that has failed here since the last success.</summary>
     public ulong NewestFailedTime { get; private set; }
-
-    /// <summary>When that job first failed here.</summary>
-    public Instant NewestFailedAt { get; private set; } = Instant.LongAgo;
-
-    /// <summary>Since the last success, a handler has given up a job at its first failure.</summary>
-    public bool LacksRetries { get; private set; }
 
     /// <summary>
     /// When the failures had last gone on for longer than a short outage. A success leaves this as it is, or each good
@@ -78,17 +70,19 @@ internal sealed class WorkerBackoff
 
     public bool IsActive(Instant now) => FailureCount >= _tolerance && now < Until + _memory;
 
+    /// <returns>The retries that a handler allows; 0 if it has not said so yet.</returns>
+    public int RetriesOf(JobConsumer consumer) => _retries.GetValueOrDefault(consumer);
+
     /// <summary>Any run has failed.</summary>
-    /// <param name="isOver">The job gets no further attempt.</param>
-    public void RecordFailedJob(Job job, bool isOver, Instant now)
+    /// <param name="retries">Those that the job's holder allows.</param>
+    public void RecordFailedJob(Job job, int retries, Instant now)
     {
-        if (job.Id.Time > NewestFailedTime)
+        NewestFailedTime = Math.Max(NewestFailedTime, job.Id.Time);
+        if (job.Holder is { } consumer)
         {
-            NewestFailedTime = job.Id.Time;
-            NewestFailedAt = now;
+            _retries[consumer] = retries;
         }
 
-        LacksRetries |= isOver && job.State.FailureCount == 0;
         if (!IsActive(now))
         {
             _activeSince = now;
@@ -96,25 +90,6 @@ internal sealed class WorkerBackoff
         else if (_activeSince + _outageTime <= now)
         {
             OverdueAt = now;
-        }
-    }
-
-    /// <summary>A job's first run has failed.</summary>
-    /// <param name="duration">How long the run took. A slow failure needs no further pause.</param>
-    public void RecordFailure(TimeSpan duration, Instant now)
-    {
-        _failedRetryCount = 0;
-        Count(duration, now);
-    }
-
-    /// <summary>Retries count only up to the size of the backlog, so that a few bad jobs are soon given up.</summary>
-    /// <param name="share">The open jobs for each worker.</param>
-    public void RecordFailedRetry(TimeSpan duration, int share, Instant now)
-    {
-        if (OutageRunCount + _failedRetryCount < share)
-        {
-            _failedRetryCount++;
-            Count(duration, now);
         }
     }
 
@@ -135,11 +110,12 @@ internal sealed class WorkerBackoff
         FailureCount = 0;
         Until = Instant.LongAgo;
         NewestFailedTime = 0;
-        LacksRetries = false;
-        _failedRetryCount = 0;
+        _retries.Clear();
     }
 
-    private void Count(TimeSpan duration, Instant now)
+    /// <summary>A failure counts against this node.</summary>
+    /// <param name="duration">How long the run took. A slow failure needs no further pause.</param>
+    public void Count(TimeSpan duration, Instant now)
     {
         // Exempt runs would make the pause as long as it can be within a moment.
         Instant begunAt = now + -duration;
