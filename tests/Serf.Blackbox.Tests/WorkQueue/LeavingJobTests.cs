@@ -11,6 +11,8 @@ public sealed class LeavingJobTests : BlackboxTest
     [InlineData("-event-handler=one:retire=LEAVE && sleep 1", "succeeded")]
     [InlineData("-event-handler=one:retire=LEAVE && exit 3", "failed.*exit status 3")]
     [InlineData("-event-handler=one:retire,retries:1=LEAVE && exit 3", "waiting.*exit status 3")]
+    [InlineData("-event-handler=one:retire,retries:1=LEAVE && kill $$", "failed")]
+    [InlineData("-event-handler=one:retire,retries:1=LEAVE && exit 143", "failed")]
     [InlineData("-event-worker=one:retire=while read -r _; do LEAVE; echo error no GPU; done", "failed.*no GPU")]
     public void The_result_is_that_of_the_handler(string flag, string state) =>
         Assert.Matches("(?s)State: +" + state, RunJob(flag));
@@ -24,6 +26,31 @@ public sealed class LeavingJobTests : BlackboxTest
 
         Assert.Matches("(?s)State: +failed.*result unknown: it called serf leave", job);
         AwaitRecorded("continued", 1);
+    }
+
+    [Fact]
+    public void A_job_that_switches_its_machine_off_spares_other_jobs_and_workers()
+    {
+        Agent worker = Start(
+            "n1",
+            $"-event-store={PathOf("store")}",
+            $"-event-handler=one:retire='{Binaries.Ours}' leave; echo left >>{PathOf("runs")}; sleep 15",
+            $"-event-handler=one:video=echo begun >>{PathOf("runs")}; sleep 5; echo done >>{PathOf("runs")}");
+        Agent other = Start("n2", $"-event-store={PathOf("other")}", $"-join={worker.Gossip}", "-event-handler=one:retire=true");
+        other.Run("queue", "-drain");
+        worker.Run("event", "video");
+        AwaitRecorded("runs", 1);
+        string id = worker.Run("event", "-print-id", "retire").TrimEnd();
+
+        Assert.Equal(["begun", "done", "left"], AwaitRecorded("runs", 3));
+        worker.Process.Send(Signal.Kill);
+        other.Run("queue", "-resume");
+
+        Eventually.True(
+            "the job is given up",
+            TimeSpan.FromMinutes(3),
+            () => other.Run("queue", $"-id={id}").Contains("result unknown", StringComparison.Ordinal),
+            pause: TimeSpan.FromSeconds(1));
     }
 
     private string RunJob(string flag)

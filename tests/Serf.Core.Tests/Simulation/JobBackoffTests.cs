@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Simulation.Agents;
@@ -111,6 +112,26 @@ public sealed class JobBackoffTests
         script.Run(20);
 
         Assert.InRange(CountAfterOutage(script, jobs), 90, 100);
+    }
+
+    [Fact]
+    public void Cancelling_the_bad_jobs_ends_the_pause()
+    {
+        SimCluster cluster = new(SimCluster.NewWorld(seed: 1, machineCountMax: 1));
+        SignedJobs jobs = new(cluster) { IsBroken = true };
+        cluster.Observers.Add(jobs);
+        Machine worker = jobs.AddMachine(SignedJobs.Handler);
+        cluster.Form(1);
+        cluster.Run(90);
+        List<UserEvent> bad = [.. Enumerable.Range(0, 20).Select(_ => jobs.Send(worker, TimeSpan.FromDays(1)))];
+        cluster.Run(35);
+
+        worker.Agent!.Enter(node => bad.ForEach(job => Assert.Null(node.Jobs.Cancel(job.Id, worker.Agent.Now))));
+        jobs.IsBroken = false;
+        UserEvent good = jobs.Send(worker, TimeSpan.FromDays(1));
+        cluster.Run(2);
+
+        Assert.Equal(1, jobs.SuccessCountOf(good));
     }
 
     [Fact]

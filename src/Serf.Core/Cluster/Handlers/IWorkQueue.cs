@@ -65,6 +65,9 @@ internal abstract class JobLease(int failureCount)
     /// <summary>Those that the handler allows. It sets them before it finishes a failed run.</summary>
     public int Retries { get; set; }
 
+    /// <summary>The run has asked its agent to leave. For the handler's thread.</summary>
+    public bool IsLeaving { get; set; }
+
     /// <summary>The job's age by the monotonic clock; the highest value if only the wall clock can tell.</summary>
     public TimeSpan Age { get; init; } = TimeSpan.MaxValue;
 

@@ -88,6 +88,10 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
     /// <summary>The handler has said that the event is bad. The failure is final, and no fault of this node.</summary>
     public RunOutcome AsFatal() => this with { IsFatal = true, IsFinal = true };
 
+    /// <summary>A signal, a timeout or the agent's end has left no result. A shell reports signals above 128.</summary>
+    public bool IsCutOff => Failure is { } failure && !failure.StartsWith("error", StringComparison.Ordinal)
+        && FailureText.StatusOf(failure) is null or > 128;
+
     /// <summary>The program has got the event, and has then exited with this code.</summary>
     public bool HasExitedWith(int code) => IsAttempt && FailureText.StatusOf(Failure ?? "") == code;
 }

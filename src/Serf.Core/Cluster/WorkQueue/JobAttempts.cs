@@ -38,6 +38,9 @@ internal sealed class JobAttempts(
     // The delay of a job that has failed or was given back. Its state has one byte for the seconds.
     private static readonly Backoff _backoff = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(60));
 
+    // The reason of a running job that must not run again after a crash.
+    private static ReadOnlySpan<byte> LeavingReason => "it has called serf leave"u8;
+
     // The updates that fit into one packet.
     private const int WitnessCountMax = 32;
 
@@ -109,6 +112,12 @@ internal sealed class JobAttempts(
     {
         JobState last = job.State;
         bool isOver = last.CrashCount + 1 >= CrashCountMax;
+        if (last.Reason.Equals(LeavingReason))
+        {
+            isOver = true;
+            reason = "result unknown: it called serf leave, and then its agent died";
+        }
+
         reason ??= isOver ? $"{CrashCountMax} agents have ended during its runs" : RunOutcome.Interrupted.Failure!;
         updater.Publish(
             job,
@@ -122,6 +131,16 @@ internal sealed class JobAttempts(
             },
             now);
         ReportIfFailed(job, now);
+    }
+
+    /// <summary>The job has asked this agent to leave, and may switch its machine off next.</summary>
+    public void MarkLeaving(Job job, Instant now)
+    {
+        JobState last = job.State;
+        if (last.Phase == JobPhase.Running && last.Node == Self)
+        {
+            updater.Publish(job, last with { At = last.At + 1, Reason = ByteString.Copy(LeavingReason) }, now);
+        }
     }
 
     /// <inheritdoc cref="IWorkQueue.Release"/>

@@ -106,6 +106,12 @@ internal sealed class JobUpdater(
             queue?.Rate.Add(now);
         }
 
+        // The operator has removed the jobs that were failing.
+        if (completion.Outcome == JobOutcome.Skipped && job is { Queue.Open.Count: 0, State.Phase: JobPhase.Waiting })
+        {
+            job.Queue.Backoff.Reset();
+        }
+
         if (job is not null)
         {
             onEnded(job, now);

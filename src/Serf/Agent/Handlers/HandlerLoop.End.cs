@@ -23,8 +23,8 @@ internal sealed partial class HandlerLoop
     private static readonly RunOutcome _outlastedLeave =
         new("result unknown: it called serf leave, and was still running when the agent left") { IsFinal = true };
 
-    // The jobs that have asked this agent to leave.
-    private readonly HashSet<JobLease> _leavingJobs = [];
+    // Answers the jobs that have asked this agent to leave.
+    private Action? _answerLeavingJobs;
 
     private volatile IReadOnlyList<HandlerState> _states = [];
     private volatile bool _isStopping;
@@ -108,16 +108,16 @@ internal sealed partial class HandlerLoop
     }
 
     /// <inheritdoc cref="HandlerRunner.FindLeavingJobs"/>
-    public void FindLeavingJobs(Action onFound)
+    public void FindLeavingJobs(Action<JobLease> onFound)
     {
         foreach (HandlerQueue queue in Table.Queues)
         {
             if (queue.RunningInvocation?.Lease is { } lease && RunsLeave(queue))
             {
-                _leavingJobs.Add(lease);
+                lease.IsLeaving = true;
                 _observer.Report(
                     LogLevel.Info, $"agent: The job of '{queue.Command}' asks for the leave, which follows its end");
-                onFound();
+                _answerLeavingJobs += () => onFound(lease);
             }
         }
     }
@@ -152,8 +152,27 @@ internal sealed partial class HandlerLoop
         return leader > 0 && ProcessTable.FindInSession(leader, AgentWaiters.IsLeave).Count > 0;
     }
 
-    private bool IsLeaving(HandlerQueue queue) =>
-        queue.RunningInvocation?.Lease is { } lease && _leavingJobs.Contains(lease);
+    private static bool IsLeaving(HandlerQueue queue) => queue.RunningInvocation?.Lease is { IsLeaving: true };
+
+    private void AnswerLeavingJobs()
+    {
+        if (_answerLeavingJobs is not { } answer)
+        {
+            return;
+        }
+
+        // The job's next step may be to switch the machine off.
+        foreach (HandlerQueue queue in Table.Queues)
+        {
+            if (queue is { TakesJobs: true, Running: not null } && !IsLeaving(queue))
+            {
+                return;
+            }
+        }
+
+        _answerLeavingJobs = null;
+        answer();
+    }
 
     private void ReportDrained()
     {

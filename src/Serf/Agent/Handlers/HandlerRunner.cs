@@ -144,8 +144,8 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
     public void CloseCommands(Action<EventId> isLeaving) => _inbox.Post(() => Loop.CloseCommands(isLeaving));
 
     /// <summary>A client has asked for a leave. Looks for the jobs that are such clients. Any thread.</summary>
-    /// <param name="onFound">Runs for each of them, on the handler thread.</param>
-    public void FindLeavingJobs(Action onFound) => _inbox.Post(() => Loop.FindLeavingJobs(onFound));
+    /// <param name="onFound">Runs for each of them once the other jobs have ended, on the handler thread.</param>
+    public void FindLeavingJobs(Action<JobLease> onFound) => _inbox.Post(() => Loop.FindLeavingJobs(onFound));
 
     /// <summary>Ends the programs with which commands wait for the stopping agent. Any thread.</summary>
     public void UnblockCommands() => _inbox.Post(Loop.UnblockCommands);

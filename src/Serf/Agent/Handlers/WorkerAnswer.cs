@@ -24,7 +24,7 @@ internal static class WorkerAnswer
         }
 
         // Without the option, a number is only the beginning of the reason.
-        if (invocation.Options.Fatal is { } code && BeginsWith(answer, $"error {code}"))
+        if (invocation.Options.Fatal is { } code && BeginsWith(answer.Replace(':', ' '), $"error {code}"))
         {
             return new RunOutcome(answer).AsFatal();
         }

@@ -58,7 +58,11 @@ internal sealed class GracefulLeave(
 
         // The leave waits for the result of each job, so a job cannot wait for the leave.
         bool isAnswered = false;
-        handlers.FindLeavingJobs(() => loop.Post(at => Answer(null, 0, at)));
+        handlers.FindLeavingJobs(lease => loop.Post(at =>
+        {
+            node.MarkLeavingJob(lease, at);
+            node.Jobs.Confirm(_ => Answer(null, 0, MonotonicClock.Now), at);
+        }));
         handlers.CloseCommands(id => loop.Post(_ => node.Commands.Exempt(id)));
         if (node.Commands.Awaited(now) is { } awaited)
         {
