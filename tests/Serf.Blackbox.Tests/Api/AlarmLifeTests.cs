@@ -351,6 +351,9 @@ public sealed class AlarmLifeTests : DeployCluster
         string script = "echo begun; while kill -0 $PPID; do sleep 0.1; done";
         SerfProcess job = BeginAs("anna", _web2, "once", "-daily=02:30", "backup", "--", "sh", "-c", script);
         job.WaitForOutput("begun");
+
+        // The command does not wait for this file, and the only other node that knows of the run restarts too.
+        Eventually.True("web2 has stored the run", Patience, () => File.Exists(Path.Combine(_web2.Folder, "events/once-runs")));
         _web2.Process.Send(Signal.Kill);
         _web2.Process.WaitForExit(Patience);
         job.Send(Signal.Kill);
