@@ -98,7 +98,7 @@ public sealed class FailureReasonTests
         host.Hear(bytes.Written);
     }
 
-    private void AssertHasReason(SerfHost host)
+    private static void AssertHasReason(SerfHost host)
     {
         JobInfo job = Assert.Single(host.Serf.Jobs.List(_queue, JobPhase.Failed, 10));
         Assert.Equal(Reason, job.State.Reason.ToString());
