@@ -20,7 +20,7 @@ require WRITABLE '( *[^ ,/][^ ,]*)* *' "relative paths with spaces between them,
 require CHECK_PATH '/[^ ]*' 'a path that starts with /'
 require DOMAIN '[A-Za-z0-9.-]+' 'one host name, such as www.example.com'
 require JOB_TIME '([01][0-9]|2[0-3]):[0-5][0-9]' 'a time of the form HH:MM'
-if [ -n "$QUEUE" ]; then
+if [ -n "${QUEUE:-}" ]; then
     require QUEUE '[A-Za-z0-9][A-Za-z0-9._-]*' 'one name without *, such as myapp-jobs'
     require WORKER '.+' 'a command in quotes'
     require WORKER_OPTIONS '(,?(timeout|retries|fatal|concurrency|prefetch):[0-9][0-9a-z.]*|,?no-repeat)+' \

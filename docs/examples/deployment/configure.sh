@@ -14,7 +14,7 @@ if [ -n "$line" ]; then
 fi
 
 # With a queue, the servers restart their agents too.
-if [ -n "$QUEUE" ]; then set -- -restart "$@"; fi
+if [ -n "${QUEUE:-}" ]; then set -- -restart "$@"; fi
 
 add "$here"/config/* "$here/app/check.sh"
 send deploy -tag="role=$ROLE" -batch="$BATCH" -pause="${PAUSE_SECONDS}s" -auto-rollback -spare-copies=false \

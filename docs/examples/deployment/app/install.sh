@@ -8,7 +8,7 @@ code=/srv/${NAME:?}
 rm -rf "$code.new" "$code.old"
 sh unpack.sh "$code.new"
 printf 'exec env %s\n' "$START" > "$code.new/.start"
-if [ -n "$QUEUE" ]; then prepare_worker "$code.new"; fi
+if [ -n "${QUEUE:-}" ]; then prepare_worker "$code.new"; fi
 
 sleep "$DRAIN_SECONDS"
 stop_worker
@@ -18,4 +18,4 @@ install -m 644 app.service "/etc/systemd/system/$NAME.service"
 systemctl daemon-reload
 systemctl enable "$NAME"
 systemctl restart "$NAME"
-if [ -n "$QUEUE" ]; then start_worker; fi
+if [ -n "${QUEUE:-}" ]; then start_worker; fi

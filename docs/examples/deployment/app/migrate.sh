@@ -6,7 +6,7 @@ code=$(mktemp -d "/srv/$NAME.XXXXXX")
 trap 'rm -rf "$code"' EXIT
 trap 'exit 1' HUP INT TERM
 sh unpack.sh "$code"
-if [ -n "$QUEUE" ] && ! grep -qF "/v1/event/$QUEUE'" "/etc/$NAME.env"; then
+if [ -n "${QUEUE:-}" ] && ! grep -qF "/v1/event/$QUEUE'" "/etc/$NAME.env"; then
     echo "This server has no configuration for the queue $QUEUE. Run configure.sh first" >&2
     exit 1
 fi

@@ -17,11 +17,11 @@ install run "/usr/local/bin/$NAME-run"
 install -m 600 secrets.env "/etc/$NAME.env.new"
 # Add values that differ between servers here. Each tag has a variable too, such as $SERF_TAG_ROLE.
 printf "\nNODE_NAME='%s'\n" "$SERF_SELF_NAME" >> "/etc/$NAME.env.new"
-if [ -n "$QUEUE" ]; then echo "QUEUE_URL='http://127.0.0.1:7374/v1/event/$QUEUE'" >> "/etc/$NAME.env.new"; fi
+if [ -n "${QUEUE:-}" ]; then echo "QUEUE_URL='http://127.0.0.1:7374/v1/event/$QUEUE'" >> "/etc/$NAME.env.new"; fi
 mv "/etc/$NAME.env.new" "/etc/$NAME.env"
 
 if [ -e "/srv/$NAME" ]; then
     sleep "$DRAIN_SECONDS"
     systemctl restart "$NAME"
 fi
-if [ -n "$QUEUE" ]; then sh queue.sh; fi
+if [ -n "${QUEUE:-}" ]; then sh queue.sh; fi
