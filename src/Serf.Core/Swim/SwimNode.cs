@@ -395,6 +395,9 @@ internal sealed class SwimNode : IGossipNode
         bool isPacked = false) =>
         IsRunningAt(now) ? _messages.SendStream(target, message, now, onCompleted, isPacked) : StreamId.None;
 
+    /// <inheritdoc cref="UserMessages.EncodeStream"/>
+    public byte[] EncodeUserStream(ReadOnlySpan<byte> message) => _messages.EncodeStream(message);
+
     /// <inheritdoc cref="CallClient.TryBegin"/>
     public bool Call(in NodeAddress target, OutgoingCall call, Instant now) =>
         IsRunningAt(now) && _calls.TryBegin(target, call, now);

@@ -425,6 +425,7 @@ internal sealed class SerfAgent
     public void Shutdown(ZombieReaper? reaper, Instant end)
     {
         StopNode();
+        _leave.ReportLeavingJobs();
         _loop.Stop();
         _joins.Dispose();
         _effects.Dispose();

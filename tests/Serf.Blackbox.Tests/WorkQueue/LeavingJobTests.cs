@@ -11,20 +11,19 @@ public sealed class LeavingJobTests : BlackboxTest
     [InlineData("-event-handler=one:retire=LEAVE && sleep 1", "succeeded")]
     [InlineData("-event-handler=one:retire=LEAVE && exit 3", "failed.*exit status 3")]
     [InlineData("-event-handler=one:retire,retries:1=LEAVE && exit 3", "waiting.*exit status 3")]
-    [InlineData("-event-handler=one:retire,retries:1=LEAVE && kill $$", "failed")]
-    [InlineData("-event-handler=one:retire,retries:1=LEAVE && exit 143", "failed")]
+    [InlineData("-event-handler=one:retire,retries:1=LEAVE && sleep 3 && kill $$", "succeeded")]
+    [InlineData("-event-handler=one:retire,retries:1=LEAVE && kill -SEGV $$", "failed")]
     [InlineData("-event-worker=one:retire=while read -r _; do LEAVE; echo error no GPU; done", "failed.*no GPU")]
     public void The_result_is_that_of_the_handler(string flag, string state) =>
         Assert.Matches("(?s)State: +" + state, RunJob(flag));
 
     [Fact]
-    public void A_job_that_outlasts_the_wait_continues_and_is_kept_as_failed()
+    public void A_job_that_waits_for_the_end_of_its_agent_continues_and_counts_as_done()
     {
         string job = RunJob(
-            $"-event-handler=one:retire,retries:3=LEAVE; while '{Binaries.Ours}' members >/dev/null 2>&1; "
-            + $"do sleep 2; done; echo yes >>{PathOf("continued")}");
-
-        Assert.Matches("(?s)State: +failed.*result unknown: it called serf leave", job);
+            "-event-handler=one:retire,retries:3=LEAVE; while kill -0 $PPID 2>/dev/null; "
+            + $"do sleep 1; done; echo yes >>{PathOf("continued")}");
+        Assert.Matches("State: +succeeded", job);
         AwaitRecorded("continued", 1);
     }
 
@@ -36,7 +35,8 @@ public sealed class LeavingJobTests : BlackboxTest
             $"-event-store={PathOf("store")}",
             $"-event-handler=one:retire='{Binaries.Ours}' leave; echo left >>{PathOf("runs")}; sleep 15",
             $"-event-handler=one:video=echo begun >>{PathOf("runs")}; sleep 5; echo done >>{PathOf("runs")}");
-        Agent other = Start("n2", $"-event-store={PathOf("other")}", $"-join={worker.Gossip}", "-event-handler=one:retire=true");
+        Agent other = Start(
+            "n2", $"-event-store={PathOf("other")}", $"-join={worker.Gossip}", "-event-handler=one:retire=false");
         other.Run("queue", "-drain");
         worker.Run("event", "video");
         AwaitRecorded("runs", 1);
@@ -47,10 +47,11 @@ public sealed class LeavingJobTests : BlackboxTest
         other.Run("queue", "-resume");
 
         Eventually.True(
-            "the job is given up",
+            "the job counts as done",
             TimeSpan.FromMinutes(3),
-            () => other.Run("queue", $"-id={id}").Contains("result unknown", StringComparison.Ordinal),
+            () => other.Run("queue", $"-id={id}").Contains("succeeded", StringComparison.Ordinal),
             pause: TimeSpan.FromSeconds(1));
+        Assert.Contains("n1", other.Run("members", "-status=left"), StringComparison.Ordinal);
     }
 
     private string RunJob(string flag)
@@ -66,6 +67,10 @@ public sealed class LeavingJobTests : BlackboxTest
             TimeSpan.FromMinutes(2),
             () => worker.Process.Output.Contains("requesting graceful leave", StringComparison.Ordinal));
         Assert.Equal(0, worker.Process.WaitForExit());
+        Eventually.True(
+            "the result has arrived",
+            TimeSpan.FromSeconds(30),
+            () => !other.Run("queue", $"-id={id}").Contains("running", StringComparison.Ordinal));
         return other.Run("queue", $"-id={id}");
     }
 }

@@ -38,9 +38,6 @@ internal sealed class JobAttempts(
     // The delay of a job that has failed or was given back. Its state has one byte for the seconds.
     private static readonly Backoff _backoff = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(60));
 
-    // The reason of a running job that must not run again after a crash.
-    private static ReadOnlySpan<byte> LeavingReason => "it has called serf leave"u8;
-
     // The updates that fit into one packet.
     private const int WitnessCountMax = 32;
 
@@ -55,6 +52,9 @@ internal sealed class JobAttempts(
     public List<JobConsumer> Consumers { get; } = [];
 
     public List<Job> Held { get; } = [];
+
+    /// <summary>The held jobs for which a stop waits. One that has asked for the leave waits for the stop.</summary>
+    public int AwaitedCount => Held.Count(static job => !job.State.IsLeaving);
 
     public UnsignedJobs Unsigned { get; } = new(node, peers);
 
@@ -112,12 +112,6 @@ internal sealed class JobAttempts(
     {
         JobState last = job.State;
         bool isOver = last.CrashCount + 1 >= CrashCountMax;
-        if (last.Reason.Equals(LeavingReason))
-        {
-            isOver = true;
-            reason = "result unknown: it called serf leave, and then its agent died";
-        }
-
         reason ??= isOver ? $"{CrashCountMax} agents have ended during its runs" : RunOutcome.Interrupted.Failure!;
         updater.Publish(
             job,
@@ -131,16 +125,6 @@ internal sealed class JobAttempts(
             },
             now);
         ReportIfFailed(job, now);
-    }
-
-    /// <summary>The job has asked this agent to leave, and may switch its machine off next.</summary>
-    public void MarkLeaving(Job job, Instant now)
-    {
-        JobState last = job.State;
-        if (last.Phase == JobPhase.Running && last.Node == Self)
-        {
-            updater.Publish(job, last with { At = last.At + 1, Reason = ByteString.Copy(LeavingReason) }, now);
-        }
     }
 
     /// <inheritdoc cref="IWorkQueue.Release"/>
@@ -305,8 +289,16 @@ internal sealed class JobAttempts(
         Invariant.Holds(job.Holder is null, "one handler at a time holds a job");
         job.Holder = consumer;
         Held.Add(job);
-        JobState running = last with { Turn = last.Turn + 1, Phase = JobPhase.Running, Node = Self };
-        updater.Merge(job, running with { At = Node.WallTime, DelaySeconds = 0 }, now);
+        JobState running = last with
+        {
+            Turn = last.Turn + 1,
+            Phase = JobPhase.Running,
+            Node = Self,
+            At = Node.WallTime,
+            DelaySeconds = 0,
+            Reason = last.Reason == JobState.LeavingReason ? default : last.Reason,
+        };
+        updater.Merge(job, running, now);
         _unannounced.Add((job, job.State));
         NotifyWitness(job, new JobUpdate(job.Id, null, job.State));
         UserEvent admitted = Node.Effects.Gate?.AdmitJob(job.Event, last.Retry, Node.WallTime) ?? job.Event;

@@ -47,6 +47,8 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
 
     public static JobState New { get; } = new(0, JobPhase.Waiting, 0, 0);
 
+    internal static ByteString LeavingReason { get; } = ByteString.FromText("it has called serf leave");
+
     /// <summary>Runs that have failed or were interrupted, ever.</summary>
     public ushort RunCount { get; init; }
 
@@ -67,6 +69,9 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
 
     /// <summary>The last requested retry; the default for none.</summary>
     public RetryRequest Retry { get; init; }
+
+    /// <summary>The job has asked its agent to leave, and goes on running. See <see cref="LeavingJobs"/>.</summary>
+    internal bool IsLeaving => Phase == JobPhase.Running && Reason == LeavingReason;
 
     /// <summary>A node has made this state from a failed completion, which has no reason and no counts.</summary>
     internal bool IsPlaceholder => Phase == JobPhase.Failed && FailureCount == 0 && Reason.IsEmpty;

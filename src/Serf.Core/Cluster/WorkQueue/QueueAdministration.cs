@@ -35,7 +35,7 @@ internal sealed class QueueAdministration(
 
     public bool IsDraining => (registry.Traits & HelloTraits.Draining) != 0;
 
-    public int HeldCount => attempts.Held.Count;
+    public int HeldCount => attempts.AwaitedCount;
 
     public bool ReliesOnOtherStores => table.Journal is null && registry.HasLiveStore;
 

@@ -44,7 +44,7 @@ internal sealed class QueueShutdown(
 
     private bool HasTable => table.Journal is null ? table.JobSize > 0 : table.HasQueues;
 
-    private bool IsIdle => attempts.Held.Count == 0 && collisions.IsIdle;
+    private bool IsIdle => attempts.AwaitedCount == 0 && collisions.IsIdle;
 
     /// <inheritdoc cref="SerfNode.FinishJobs"/>
     /// <param name="staysUp">Whether the agent goes on waiting for something else, and then calls this again.</param>
@@ -122,7 +122,7 @@ internal sealed class QueueShutdown(
         if (MayEnd(isTold, now))
         {
             // A node that stays up may be the only link between two workers, so their claims must go on asking it.
-            if (IsIdle && behind == 0 && !_hasHandoverFailed && !_staysUp!(now))
+            if (IsIdle && attempts.Held.Count == 0 && behind == 0 && !_hasHandoverFailed && !_staysUp!(now))
             {
                 registry.Traits |= HelloTraits.Stopped;
                 registry.OnChanged(now);

@@ -55,11 +55,25 @@ internal sealed class UserMessages(SwimContext node, OutgoingPacket packet, Stre
     public void Write(SwimStream stream, ReadOnlySpan<byte> message, bool isPacked)
     {
         using ByteBuffer output = new();
-        GossipStreamWriter writer = streams.BeginMessage(stream, output, message.Length, isPacked);
+        WriteBody(message, streams.BeginMessage(stream, output, message.Length, isPacked));
+        streams.EndMessage(stream, output);
+    }
+
+    /// <summary>The bytes of a connection that carries only this message.</summary>
+    public byte[] EncodeStream(ReadOnlySpan<byte> message)
+    {
+        using ByteBuffer output = new();
+        GossipStreamWriter writer = streams.BeginMessage(new(StreamKind.UserMessage, default, node.Options), output);
+        WriteBody(message, writer);
+        writer.End();
+        return output.Written.ToArray();
+    }
+
+    private void WriteBody(ReadOnlySpan<byte> message, GossipStreamWriter writer)
+    {
         writer.Write([(byte)MessageType.User]);
         writer.Write(node.Encode(new UserStreamHeader { MessageSize = message.Length }));
         writer.Write(message);
-        streams.EndMessage(stream, output);
     }
 
     void IStreamHandler.Connected(SwimStream stream, Instant now)

@@ -20,12 +20,6 @@ internal sealed partial class HandlerLoop
     private const int WorkerEndMilliseconds = 2000;
     private const int WorkerPollMilliseconds = 10;
 
-    private static readonly RunOutcome _outlastedLeave =
-        new("result unknown: it called serf leave, and was still running when the agent left") { IsFinal = true };
-
-    // Answers the jobs that have asked this agent to leave.
-    private Action? _answerLeavingJobs;
-
     private volatile IReadOnlyList<HandlerState> _states = [];
     private volatile bool _isStopping;
     private volatile bool _isClosed;
@@ -112,12 +106,11 @@ internal sealed partial class HandlerLoop
     {
         foreach (HandlerQueue queue in Table.Queues)
         {
-            if (queue.RunningInvocation?.Lease is { } lease && RunsLeave(queue))
+            if (queue.RunningInvocation?.Lease is { IsLeaving: false } lease && RunsLeave(queue))
             {
                 lease.IsLeaving = true;
-                _observer.Report(
-                    LogLevel.Info, $"agent: The job of '{queue.Command}' asks for the leave, which follows its end");
-                _answerLeavingJobs += () => onFound(lease);
+                _observer.Report(LogLevel.Info, $"agent: The job of '{queue.Command}' asks for the leave");
+                onFound(lease);
             }
         }
     }
@@ -131,13 +124,7 @@ internal sealed partial class HandlerLoop
             .ForEach(static process => process.Expire(Environment.TickCount64));
         foreach (HandlerQueue queue in Table.Queues)
         {
-            if (IsLeaving(queue))
-            {
-                // It may be waiting for the agent to end. If it went back to the queue, it would retire all workers.
-                JobLease lease = queue.RunningInvocation!.Lease!;
-                _observer.RunOnWorkQueue((jobs, now) => jobs.Finish(lease, _outlastedLeave, isOver: true, now));
-            }
-            else if (queue is { TakesJobs: true, Running: not null })
+            if (queue is { TakesJobs: true, Running: not null } && !IsLeaving(queue))
             {
                 WorkerOf(queue)?.Close();
             }
@@ -153,26 +140,6 @@ internal sealed partial class HandlerLoop
     }
 
     private static bool IsLeaving(HandlerQueue queue) => queue.RunningInvocation?.Lease is { IsLeaving: true };
-
-    private void AnswerLeavingJobs()
-    {
-        if (_answerLeavingJobs is not { } answer)
-        {
-            return;
-        }
-
-        // The job's next step may be to switch the machine off.
-        foreach (HandlerQueue queue in Table.Queues)
-        {
-            if (queue is { TakesJobs: true, Running: not null } && !IsLeaving(queue))
-            {
-                return;
-            }
-        }
-
-        _answerLeavingJobs = null;
-        answer();
-    }
 
     private void ReportDrained()
     {

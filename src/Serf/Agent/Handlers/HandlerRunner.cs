@@ -144,7 +144,7 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
     public void CloseCommands(Action<EventId> isLeaving) => _inbox.Post(() => Loop.CloseCommands(isLeaving));
 
     /// <summary>A client has asked for a leave. Looks for the jobs that are such clients. Any thread.</summary>
-    /// <param name="onFound">Runs for each of them once the other jobs have ended, on the handler thread.</param>
+    /// <param name="onFound">Runs for each of them, on the handler thread.</param>
     public void FindLeavingJobs(Action<JobLease> onFound) => _inbox.Post(() => Loop.FindLeavingJobs(onFound));
 
     /// <summary>Ends the programs with which commands wait for the stopping agent. Any thread.</summary>
@@ -152,7 +152,7 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
 
     /// <summary>
     /// Ends the runs of jobs as their timeout would, so that no run overlaps with its retry on another node.
-    /// A job that has asked for the leave is kept as failed instead, and its program goes on. Any thread.
+    /// A job that has asked for the leave goes on. Any thread.
     /// </summary>
     public void EndJobs() => _inbox.Post(Loop.EndJobs);
 

@@ -1,10 +1,12 @@
 using System;
 using System.Collections.Generic;
+using System.Threading;
 using Serf.Agent.Configuration;
 using Serf.Agent.Discovery;
 using Serf.Agent.Handlers;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.WorkQueue;
 using Serf.Host;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -44,9 +46,7 @@ internal sealed class GracefulLeave(
     }
 
     /// <summary>Finishes the jobs and commands, leaves for good, and then ends the agent.</summary>
-    /// <param name="onCompleted">
-    /// Gets a failure at once, and a success from <see cref="AnswerClients"/>. A job gets its success before the leave.
-    /// </param>
+    /// <param name="onCompleted">Gets a failure at once, and a success from <see cref="AnswerClients"/>.</param>
     public void LeaveAndEnd(CallCompleted onCompleted, Instant now)
     {
         // A signal may begin the leave first, while the jobs still run.
@@ -56,29 +56,14 @@ internal sealed class GracefulLeave(
             notices.Post(new AgentNotice(AgentNoticeKind.Retiring));
         }
 
-        // The leave waits for the result of each job, so a job cannot wait for the leave.
-        bool isAnswered = false;
-        handlers.FindLeavingJobs(lease => loop.Post(at =>
-        {
-            node.MarkLeavingJob(lease, at);
-            node.Jobs.Confirm(_ => Answer(null, 0, MonotonicClock.Now), at);
-        }));
+        handlers.FindLeavingJobs(lease => loop.Post(at => node.MarkLeavingJob(lease, at)));
         handlers.CloseCommands(id => loop.Post(_ => node.Commands.Exempt(id)));
         if (node.Commands.Awaited(now) is { } awaited)
         {
             log.Write(LogLevel.Info, "agent: Waiting for " + awaited);
         }
 
-        FinishJobs(_storedEndTime, Instant.Never, finished => EndAfterLeave(Answer, finished), now);
-
-        void Answer(string? error, int count, Instant at)
-        {
-            if (!isAnswered)
-            {
-                isAnswered = true;
-                onCompleted(error, count, at);
-            }
-        }
+        FinishJobs(_storedEndTime, Instant.Never, finished => EndAfterLeave(onCompleted, finished), now);
     }
 
     /// <summary>Call this once another agent can start, because that may be a client's next step.</summary>
@@ -86,6 +71,23 @@ internal sealed class GracefulLeave(
     {
         _unanswered.ForEach(onCompleted => onCompleted(null, 0, now));
         _unanswered.Clear();
+    }
+
+    /// <summary>Tells the members how the jobs that asked for the leave have ended. On the main thread.</summary>
+    public void ReportLeavingJobs()
+    {
+        using ManualResetEventSlim done = new(false);
+        LastMessage? results = null;
+        loop.Post(now =>
+        {
+            results = node.EndLeavingJobs(now);
+            done.Set();
+        });
+        done.Wait();
+        if (results is not null)
+        {
+            LastMessageSender.Send(results, log);
+        }
     }
 
     /// <param name="limit">How long to wait for jobs, unless the settings allow more.</param>

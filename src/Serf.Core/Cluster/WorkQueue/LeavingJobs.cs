@@ -1,0 +1,160 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// The jobs that call <c>serf leave</c>, and so end after their node (<c>docs/protocol/queue.md#jobs-that-leave</c>).
+/// One without a result counts as done, because it would otherwise retire one worker after another.
+/// </summary>
+internal sealed class LeavingJobs(
+    NodeContext node, QueuePeers peers, JobTable table, JobAttempts attempts, JobUpdater updater, MinorityGuard guard)
+    : NodePart(node)
+{
+    // An agent that has left waits a third of this time for its handlers.
+    private static readonly TimeSpan _resultTimeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
+
+    private readonly List<Job> _own = [];
+    private readonly List<Awaited> _awaited = [];
+
+    /// <summary>A job of this node has asked for the leave.</summary>
+    public void Begin(Job job, Instant now)
+    {
+        // An earlier release would run the job again as soon as this node has left.
+        if (peers.Others.Find(static peer => !peer.Member.Release.AwaitsLeavingJobs) is { } earlier)
+        {
+            CountAsDone(job, $"{earlier.Member.Name} needs release 1.23 to wait for its result", now);
+            return;
+        }
+
+        JobState last = job.State;
+        if (job.HasEnded || last.Phase != JobPhase.Running || last.Node != peers.Self.Hash)
+        {
+            attempts.Release(job, now);
+            return;
+        }
+
+        _own.Add(job);
+        updater.Publish(job, last with { At = last.At + 1, Reason = JobState.LeavingReason }, now);
+    }
+
+    /// <summary>The node has shut down, and its agent waits no longer for its handlers.</summary>
+    /// <returns>Null if the members wait for no result.</returns>
+    public LastMessage? End(Instant now)
+    {
+        if (_own.Count == 0)
+        {
+            return null;
+        }
+
+        List<JobUpdate> results = [];
+        foreach (Job job in _own)
+        {
+            if (job.Holder is not null)
+            {
+                CountAsDone(job, "it is still running as the agent exits", now);
+            }
+
+            JobCompletion? completion = table.Completions.Find(job.Id);
+            results.Add(new JobUpdate(job.Id, completion, completion is null ? job.State : null));
+        }
+
+        _own.Clear();
+        table.Journal?.Sync();
+        using ByteBuffer message = new();
+        new JobUpdates(Token: 0, results).Write(Node.Name.Span, message);
+        return new LastMessage(
+            Node.Swim.EncodeUserStream(message.Written), peers.Others.ConvertAll(static peer => peer.Member.Address));
+    }
+
+    /// <summary>A job that this node does not hold <see cref="JobState.IsLeaving"/>.</summary>
+    public void Await(Job job, Instant now)
+    {
+        if (job.State.Node == peers.Self.Hash)
+        {
+            CountAsDone(job, "its agent has ended before it", now);
+            return;
+        }
+
+        job.Round = null;
+        _awaited.RemoveAll(one => one.Job == job);
+        _awaited.Add(new Awaited(job) { Until = now + _resultTimeout });
+        DueAt = Instant.Min(DueAt, now + _interval);
+    }
+
+    /// <summary>Passes awaited results on to all members. Their sender may be forgotten already.</summary>
+    public void HandleResults(JobUpdates results, ReadOnlySpan<byte> from, Instant now)
+    {
+        if (_awaited.Count == 0)
+        {
+            return;
+        }
+
+        uint sender = EventOrigin.HashOf(from);
+        foreach (JobUpdate update in results.Updates)
+        {
+            if (table.Find(update.Id)?.State is { IsLeaving: true } state && state.Node == sender)
+            {
+                updater.Apply(update, now);
+                updater.Send(update, now);
+            }
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        _awaited.RemoveAll(one => !one.Job.State.IsLeaving || table.Find(one.Job.Id) != one.Job);
+        DueAt = _awaited.Count == 0 ? Instant.Never : now + _interval;
+        foreach (Awaited one in _awaited)
+        {
+            // The result is still to come, or may have reached members from which this node is cut off.
+            if (peers.Find(one.Job.State.Node) is { IsAlive: true } || one.Job.CameAt < guard.TakesFrom(now))
+            {
+                one.Until = now + _resultTimeout;
+            }
+            else if (one.Until <= now)
+            {
+                CountAsDone(one.Job, "its agent has sent no result", now);
+            }
+        }
+    }
+
+    public override void Verify()
+    {
+        foreach (Job job in table.Jobs.Where(static one => one is { State.IsLeaving: true, Holder: null }))
+        {
+            Invariant.Holds(_awaited.Exists(one => one.Job == job), "a job that no worker may take will end");
+        }
+    }
+
+    private void CountAsDone(Job job, string reason, Instant now)
+    {
+        Node.Log.Write(
+            LogLevel.Warn,
+            $"serf: Work queue: job {job.Queue.Name} {job.Id} has called serf leave, and counts as done: {reason}");
+        if (job.Holder is not null)
+        {
+            attempts.Finish(job, RunOutcome.Success, isOver: true, now);
+            return;
+        }
+
+        // All members make the same completion, so the history shows one run.
+        updater.Publish(new JobCompletion(job.Id, JobOutcome.Ok, job.State.Node, job.State.At), now);
+    }
+
+    private sealed record Awaited(Job Job)
+    {
+        public Instant Until { get; set; }
+    }
+}
+
+/// <summary>What a node has to tell after its shutdown, when it opens no connections itself.</summary>
+/// <param name="Bytes">All that is to be sent on a connection.</param>
+/// <param name="Members">Any of them passes it on to the others.</param>
+internal sealed record LastMessage(byte[] Bytes, List<NodeAddress> Members);
