@@ -12,6 +12,7 @@ public sealed class LeavingJobTests : BlackboxTest
     [InlineData("-event-handler=one:retire=LEAVE && exit 3", "failed.*exit status 3")]
     [InlineData("-event-handler=one:retire,retries:1=LEAVE && exit 3", "waiting.*exit status 3")]
     [InlineData("-event-handler=one:retire,retries:1=LEAVE && sleep 3 && kill $$", "succeeded")]
+    [InlineData("-event-handler=one:retire,retries:1=LEAVE && exit 143", "succeeded")]
     [InlineData("-event-handler=one:retire,retries:1=LEAVE && kill -SEGV $$", "failed")]
     [InlineData("-event-worker=one:retire=while read -r _; do LEAVE; echo error no GPU; done", "failed.*no GPU")]
     public void The_result_is_that_of_the_handler(string flag, string state) =>
