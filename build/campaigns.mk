@@ -216,7 +216,7 @@ compare: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/ser
 	@case '$(FILTER)' in '*' | *broker*) sh build/prerequisites.sh brokers || : ;; esac
 	dotnet build bench/Serf.Compare -c Release $(QUIET)
 	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
-	  -binary='$(or $(SERF_BINARY),out/serf)' -peer='$(PEER)' -release='$(or $(RELEASE),artifacts/releases/1.20.0)' \
+	  -binary='$(or $(SERF_BINARY),out/serf)' -peer='$(PEER)' -release='$(or $(RELEASE),artifacts/releases/1.22.0)' \
 	  -rounds='$(ROUNDS)' -filter='$(FILTER)' -report=artifacts/compare.md
 	$(if $(filter *,$(FILTER)),@$(MAKE) --no-print-directory timed-test)
 

@@ -2,14 +2,13 @@ using System;
 using System.Globalization;
 using System.IO.Enumeration;
 using System.Linq;
+using Serf.Compare.Broker;
 
 namespace Serf.Compare;
 
 /// <summary>The command line, in the form `-NAME=VALUE`.</summary>
 internal sealed class Options
 {
-    public const string DefaultRelease = "artifacts/releases/1.20.0";
-
     public Options(string[] words)
     {
         foreach (string word in words)
@@ -25,7 +24,7 @@ internal sealed class Options
                     Peer = value;
                     break;
                 case "-release":
-                    Release = value;
+                    Release = new EarlierRelease(value);
                     break;
                 case "-rounds":
                     Rounds = int.Parse(value, CultureInfo.InvariantCulture);
@@ -58,8 +57,8 @@ internal sealed class Options
     /// <summary>The program that sets the goals.</summary>
     public string Peer { get; } = "/usr/bin/serf";
 
-    /// <summary>Release 1.20, with whose jobs the first program is compared.</summary>
-    public string Release { get; } = DefaultRelease;
+    /// <summary>The release with which the first program is compared.</summary>
+    public EarlierRelease Release { get; } = new(EarlierRelease.DefaultPath);
 
     public int Rounds { get; } = 3;
 

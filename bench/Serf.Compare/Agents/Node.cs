@@ -95,6 +95,13 @@ internal sealed class Node : IDisposable
 
     public RpcClient Open(int limitSeconds = 30) => new(Connect(2000, limitSeconds), limitSeconds);
 
+    /// <summary>Returns a new agent with the same name, address and directory.</summary>
+    public Node KillAndRestart(params string[] flags)
+    {
+        Process.Dispose();
+        return new Node(Binary, Number, _home, flags);
+    }
+
     /// <summary>Deletes the output of all agents.</summary>
     public static void ForgetOutput() => _outputFolder.Delete(recursive: true);
 

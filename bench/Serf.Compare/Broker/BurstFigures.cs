@@ -22,7 +22,8 @@ internal sealed class BurstFigures
 
     public static BurstFigures OfAgents(string name) => new(name, "sender", "a receiver", isContext: false);
 
-    public static BurstFigures OfRelease(string name) => new($"1.20: {name}", "sender", "a receiver", isContext: true);
+    public static BurstFigures OfRelease(string name) =>
+        new($"{EarlierRelease.Version}: {name}", "sender", "a receiver", isContext: true);
 
     public static BurstFigures OfJetStream(string name) => new($"JetStream: {name}", "leader", "a follower", isContext: true);
 

@@ -4,9 +4,12 @@ using Serf.Compare.Measures;
 
 namespace Serf.Compare.Broker;
 
-/// <summary>The program of release 1.20, to which some goals refer.</summary>
+/// <summary>The program of the release to which some goals refer.</summary>
 internal sealed class EarlierRelease(string path)
 {
+    public const string Version = "1.22";
+    public const string DefaultPath = $"artifacts/releases/{Version}.0";
+
     private Binary? _binary;
 
     /// <returns>Null if it is missing. The round gets a remark then.</returns>
@@ -14,7 +17,7 @@ internal sealed class EarlierRelease(string path)
     {
         if (!File.Exists(path))
         {
-            round.Remark($"release 1.20 is left out: {path} is missing; `make {Options.DefaultRelease}` builds it");
+            round.Remark($"release {Version} is left out: {path} is missing; `make {DefaultPath}` builds it");
             return null;
         }
 

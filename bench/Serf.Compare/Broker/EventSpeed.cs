@@ -7,9 +7,10 @@ using Serf.Compare.Rpc;
 
 namespace Serf.Compare.Broker;
 
-/// <summary>A burst of events from one sender to four subscribers, beside release 1.20, JetStream and Valkey or Redis streams.</summary>
-/// <param name="releasePath">The program of release 1.20, which may be missing.</param>
-internal sealed class EventSpeed(string releasePath) : Measure
+/// <summary>
+/// A burst of events from one sender to four subscribers, beside the earlier release, JetStream and Valkey or Redis.
+/// </summary>
+internal sealed class EventSpeed(EarlierRelease release) : Measure
 {
     private const int ReceiverCount = 4;
 
@@ -22,8 +23,6 @@ internal sealed class EventSpeed(string releasePath) : Measure
     private static readonly BurstFigures _jetStream = BurstFigures.OfJetStream(Subject);
     private static readonly BurstFigures _redis = BurstFigures.OfRedis(Subject);
 
-    private readonly EarlierRelease _release = new(releasePath);
-
     public override string Name => "broker-speed-events";
 
     public override bool NeedsNative => true;
@@ -35,9 +34,9 @@ internal sealed class EventSpeed(string releasePath) : Measure
     {
         Burst ours = MeasureAgents(binary);
         double rate = _agents.Add(round, ours);
-        if (_release.Find(round) is { } release)
+        if (release.Find(round) is { } earlier)
         {
-            round.Add(BrokerFigures.EventCost, ours.Costs.Sum() / MeasureAgents(release).Costs.Sum());
+            round.Add(BrokerFigures.EventCost, ours.Costs.Sum() / MeasureAgents(earlier).Costs.Sum());
         }
 
         if (JetStreamCluster.IsInstalled)

@@ -19,7 +19,7 @@ internal sealed class JetStreamCluster : IDisposable
     /// <summary>The remark on a measurement without the servers.</summary>
     public const string Missing = "JetStream is left out: nats-server is not installed";
 
-    private const int ServerCount = 3;
+    public const int ServerCount = 3;
 
     private static readonly string? _program = SearchPath.Find("nats-server");
     private static readonly Lazy<string> _copy = new(() => MemoryCopies.Of(_program!, "nats"));

@@ -10,16 +10,19 @@ namespace Serf.Compare.Broker;
 /// <summary>Jobs in a work-queue stream, and the workers that share its pull consumer and acknowledge each job.</summary>
 internal sealed class JetStreamJobs : ItemLoad
 {
-    // Arguments: the named pipe and the server. It has two pulls open, so that it never waits for a round trip.
+    // A worker has two pulls open, so that it has jobs during a round trip. Together they are its prefetch.
+    private const int PullSize = Loads.PrefetchCount / 2;
+
+    // Arguments: the named pipe, the server, and the size of a pull.
     private const string Worker = """
         use IO::Socket::INET;
         use MIME::Base64;
         use Socket qw(IPPROTO_TCP TCP_NODELAY);
-        my ($path, $address) = @ARGV;
+        my ($path, $address, $batch) = @ARGV;
         open(my $pipe, '>', $path) or die "$path: $!";
         my $server = IO::Socket::INET->new($address) or die "$address: $!";
         setsockopt($server, IPPROTO_TCP, TCP_NODELAY, 1);
-        my $pull = "PUB \$JS.API.CONSUMER.MSG.NEXT.job.all _INBOX.$$ 2\r\n32\r\n";
+        my $pull = "PUB \$JS.API.CONSUMER.MSG.NEXT.job.all _INBOX.$$ " . length($batch) . "\r\n$batch\r\n";
         syswrite $server, qq(CONNECT {"verbose":false}\r\nSUB _INBOX.$$ 1\r\n$pull$pull);
         my $count = 0;
         while (<$server>) {
@@ -27,7 +30,7 @@ internal sealed class JetStreamJobs : ItemLoad
             my ($reply, $size) = /^MSG \S+ \S+ (\S+) (\d+)/ or next;
             read $server, my $job, $size + 2;
             syswrite $pipe, encode_base64(substr($job, 0, $size), "") . "\n";
-            syswrite $server, "PUB $reply 0\r\n\r\n" . (++$count % 32 ? "" : $pull);
+            syswrite $server, "PUB $reply 0\r\n\r\n" . (++$count % $batch ? "" : $pull);
         }
         """;
 
@@ -46,7 +49,8 @@ internal sealed class JetStreamJobs : ItemLoad
         try
         {
             _workers.AddRange(Enumerable.Range(0, workerCount).Select(number => ChildProcess.Start(
-                ["perl", "-e", Worker, PipeOf(cluster), $"{JetStreamCluster.EndpointOf(number)}"], "/dev/null")));
+                ["perl", "-e", Worker, PipeOf(cluster), $"{JetStreamCluster.EndpointOf(number)}", $"{PullSize}"],
+                "/dev/null")));
             LimitedNetwork.Await("all workers pull", () => CounterOf("num_waiting") == 2 * workerCount);
         }
         catch

@@ -13,12 +13,18 @@ internal static class Loads
 {
     public const int SteadyCount = 300;
 
+    /// <summary>The most messages that a worker with prefetch holds without having answered them.</summary>
+    public const int PrefetchCount = 32;
+
     private const int SteadyPerSecond = 100;
 
     private static readonly TimeSpan _limit = TimeSpan.FromMinutes(1);
 
     /// <summary>The time for what follows the last arrival: acknowledgements, repetitions, and second arrivals.</summary>
     private static readonly TimeSpan _aftermath = TimeSpan.FromSeconds(0.8);
+
+    /// <summary>What follows the name among the filters of such a worker.</summary>
+    public static string PrefetchOption => $",prefetch:{PrefetchCount}";
 
     /// <summary>Loads the pages of the programs, and lets the members get to know each other.</summary>
     public static void WarmUp(CountedLoad load)

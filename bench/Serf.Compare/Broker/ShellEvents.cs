@@ -52,6 +52,13 @@ internal sealed class ShellEvents : Measure
         round.Add(BrokerFigures.Shell, pipe / loop);
     }
 
+    /// <summary>The command that sends each line of a file as an event of that name.</summary>
+    public static string[] CommandFor(string lines, Node sender, string name, params string[] flags) =>
+    [
+        "sh", "-c", """exec "$@" <"$0" >/dev/null""", lines,
+        sender.Binary.Path, "event", $"-rpc-addr={sender.Rpc}", .. flags, "-stdin", name,
+    ];
+
     /// <summary>Runs a script with that many lines, until it has ended and all nodes have all events.</summary>
     public static Burst Send(string script, int count, int lineSize, Node sender, EventLoad load, ProductionSetup setup)
     {

@@ -6,8 +6,11 @@ using Serf.Compare.Rpc;
 
 namespace Serf.Compare.Broker;
 
-/// <summary>The delay of steady events from one sender to four subscribers, beside JetStream and Valkey or Redis.</summary>
-internal sealed class SteadyDelay : Measure
+/// <summary>
+/// The delay of steady events from one sender to four subscribers, beside the earlier release, JetStream and Valkey
+/// or Redis. They are so far apart that each travels alone.
+/// </summary>
+internal sealed class SteadyDelay(EarlierRelease release) : Measure
 {
     // Many more agents on one machine would measure how long they wait for its cores.
     private const int ReceiverCount = 4;
@@ -20,11 +23,17 @@ internal sealed class SteadyDelay : Measure
 
     public override bool NeedsNative => true;
 
-    public override IReadOnlyList<Figure> Figures => [_delay, _jetStream, _redis];
+    public override IReadOnlyList<Figure> Figures => [BrokerFigures.Delay, _delay, _jetStream, _redis];
 
     public override void Run(Binary binary, Round round)
     {
-        round.Add(_delay, MeasureAgents(binary));
+        double delay = MeasureAgents(binary);
+        round.Add(_delay, delay);
+        if (release.Find(round) is { } earlier)
+        {
+            round.Add(BrokerFigures.Delay, delay / MeasureAgents(earlier));
+        }
+
         if (JetStreamCluster.IsInstalled)
         {
             using JetStreamCluster cluster = new();

@@ -2,12 +2,13 @@ using System;
 using System.Collections.Generic;
 using System.Threading;
 using Serf.Compare.Agents;
+using Serf.Compare.Broker;
 using Serf.Compare.Report;
 
 namespace Serf.Compare.Measures;
 
 /// <summary>The figures of <see cref="IdleAgent"/> and <see cref="Deaths"/> that the README gives for the usual setup.</summary>
-internal sealed class ProductionAgents : Measure
+internal sealed class ProductionAgents(EarlierRelease release) : Measure
 {
     private const int NodeCount = 10;
 
@@ -21,23 +22,28 @@ internal sealed class ProductionAgents : Measure
 
     public override bool NeedsNative => true;
 
-    public override IReadOnlyList<Figure> Figures => [_resident, _private, _killed];
+    public override IReadOnlyList<Figure> Figures => [_resident, _private, _killed, BrokerFigures.IdleMemory];
 
     public override void Run(Binary binary, Round round)
     {
-        using (ProductionSetup setup = new())
-        using (AgentCluster alone = setup.Init(binary, count: 1))
+        Memory memory = MeasureIdle(binary);
+        round.Add(_resident, memory.Resident / Memory.Mebibyte);
+        round.Add(_private, memory.Private / Memory.Mebibyte);
+        if (release.Find(round) is { } earlier)
         {
-            Thread.Sleep(TimeSpan.FromSeconds(5));
-            Memory memory = Memory.Of(alone.Nodes[0].Process.Id);
-            round.Add(_resident, memory.Resident / Memory.Mebibyte);
-            round.Add(_private, memory.Private / Memory.Mebibyte);
+            round.Add(BrokerFigures.IdleMemory, (double)memory.Resident / MeasureIdle(earlier).Resident);
         }
 
-        using (ProductionSetup setup = new())
-        using (AgentCluster cluster = setup.Init(binary, NodeCount).Settled())
-        {
-            round.Add(_killed, Deaths.Kill(cluster, NodeCount - 1));
-        }
+        using ProductionSetup setup = new();
+        using AgentCluster cluster = setup.Init(binary, NodeCount).Settled();
+        round.Add(_killed, Deaths.Kill(cluster, NodeCount - 1));
+    }
+
+    private static Memory MeasureIdle(Binary binary)
+    {
+        using ProductionSetup setup = new();
+        using AgentCluster alone = setup.Init(binary, count: 1);
+        Thread.Sleep(TimeSpan.FromSeconds(5));
+        return Memory.Of(alone.Nodes[0].Process.Id);
     }
 }

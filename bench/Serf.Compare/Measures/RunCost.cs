@@ -4,6 +4,7 @@ using System.Globalization;
 using System.IO;
 using System.Linq;
 using Serf.Compare.Agents;
+using Serf.Compare.Broker;
 using Serf.Compare.Links;
 using Serf.Compare.Report;
 using Serf.Compare.Rpc;
@@ -11,10 +12,10 @@ using Serf.Compare.Rpc;
 namespace Serf.Compare.Measures;
 
 /// <summary>
-/// The CPU time of an agent and its children for a run of a short script, beside HashiCorp Serf and the loop of
-/// <c>floor.c</c>. They take short turns, so that a change in the machine's speed affects all alike.
+/// The CPU time of an agent and its children for a run of a short script, beside HashiCorp Serf, the earlier release
+/// and the loop of <c>floor.c</c>. They take short turns, so that a change in the machine's speed affects all alike.
 /// </summary>
-internal sealed class RunCost : Measure
+internal sealed class RunCost(EarlierRelease release) : Measure
 {
     private const int TurnCount = 6;
     private const int RunsPerTurn = 150;
@@ -31,7 +32,7 @@ internal sealed class RunCost : Measure
     public override IReadOnlyList<Figure> Figures =>
     [
         .. _setups.Select(setup => setup.ToOriginal), .. _setups.Select(setup => setup.ToFloor),
-        .. _setups.Select(setup => setup.Cost), _peer, _floor,
+        .. _setups.Select(setup => setup.Cost), _peer, _floor, BrokerFigures.ScriptCost,
     ];
 
     public override void Run(Binary binary, Round round)
@@ -45,13 +46,14 @@ internal sealed class RunCost : Measure
         // Of all that -root changes, only the umask concerns the start of a handler.
         string[] handler = [$"-event-handler=user={script}"];
         using Node plain = new(binary, 0, handler);
-        using Node init = new(binary, 1, HomeOf(1), handler);
-        using Node root = new(binary, 2, HomeOf(2, "SERF_HANDLER_UMASK=022"), handler);
+        using Node init = new(binary, 1, HomeOf(binary, 1), handler);
+        using Node root = new(binary, 2, HomeOf(binary, 2, "SERF_HANDLER_UMASK=022"), handler);
         using Node peer = new(round.Peer, 3, handler);
-        Node[] nodes = [plain, init, root, peer];
+        using Node? released = release.Find(round) is { } earlier ? new(earlier, 4, HomeOf(earlier, 4), handler) : null;
+        Node[] nodes = released is null ? [plain, init, root, peer] : [plain, init, root, peer, released];
         Array.ForEach(nodes, node => RunTurn(node, ledger));
 
-        double[] before = [.. nodes.Select(MillisecondsOf)];
+        Dictionary<Node, double> before = nodes.ToDictionary(node => node, MillisecondsOf);
         double floorMilliseconds = 0;
         for (int turn = 0; turn < TurnCount; turn++)
         {
@@ -60,10 +62,19 @@ internal sealed class RunCost : Measure
             floorMilliseconds += double.Parse(microseconds, CultureInfo.InvariantCulture) / 1000;
         }
 
-        Report(round, [.. nodes.Zip(before, (node, spent) => (MillisecondsOf(node) - spent) / RunCount)], floorMilliseconds / RunCount);
+        Report(round, [CostOf(plain), CostOf(init), CostOf(root), CostOf(peer)], floorMilliseconds / RunCount);
+        if (released is not null)
+        {
+            round.Add(BrokerFigures.ScriptCost, CostOf(init) / CostOf(released));
+        }
 
-        NodeHome HomeOf(int number, params string[] variables) =>
-            new(binary, files.PathOf($"{number}"), number, (Node.IpOf(number), Node.IpOf(number))) { Variables = variables };
+        double CostOf(Node node) => (MillisecondsOf(node) - before[node]) / RunCount;
+
+        NodeHome HomeOf(Binary program, int number, params string[] variables) =>
+            new(program, files.PathOf($"{number}"), number, (Node.IpOf(number), Node.IpOf(number)))
+            {
+                Variables = variables,
+            };
     }
 
     /// <param name="costs">Those of the setups, and then that of the second program.</param>

@@ -21,13 +21,14 @@ internal sealed class HandledBursts : IDisposable
     private const int HandlerCount = 4;
     private const int TrialCount = 2000;
 
+    // Its arguments are the ledger, and 1 if it prefetches.
     private const string Handler = """
         open(my $ledger, '>>', $ARGV[0]) or die "$ARGV[0]: $!";
         while (<STDIN>) {
             my ($payload) = /"payload":"([^"]*)"/;
             my ($signer) = /"signer":"([^"]*)"/;
             syswrite $ledger, "$payload $signer\n";
-            syswrite STDOUT, "ok\n";
+            syswrite STDOUT, $ARGV[1] && /"id":"([^"]*)"/ ? "$1 ok\n" : "ok\n";
         }
         """;
 
@@ -38,19 +39,21 @@ internal sealed class HandledBursts : IDisposable
     private readonly AgentCluster _cluster;
     private readonly string[] _ledgers;
 
-    public HandledBursts(Binary binary, bool isQueue, string[] flags)
+    public HandledBursts(Binary binary, bool isQueue, string[] flags, bool prefetches = false)
     {
         string script = _setup.PathOf("handler.pl");
         File.WriteAllText(script, Handler);
 
         // The workers of a queue share a ledger, so each ledger must have every payload once.
         _ledgers = [.. Enumerable.Range(0, isQueue ? 1 : HandlerCount).Select(number => _setup.PathOf($"ledger{number}"))];
-        string worker = $"-event-worker={(isQueue ? "one" : "user")}:{EventName}=perl {script}";
-        _cluster = _setup.Init(
-            binary, HandlerCount + 1, number => number == 0 ? flags : [.. flags, $"{worker} {_ledgers[number % _ledgers.Length]}"]);
+        string filter = $"{(isQueue ? "one" : "user")}:{EventName}{(prefetches ? Loads.PrefetchOption : "")}";
+        _cluster = _setup.Init(binary, HandlerCount + 1, number => number == 0 ? flags : [.. flags, WorkerOf(number)]);
 
         // A member gets the full rate only when it has answered a ping.
         _ = _cluster.Settled(HandlerCount);
+
+        string WorkerOf(int number) =>
+            $"-event-worker={filter}=perl {script} {_ledgers[number % _ledgers.Length]} {(prefetches ? 1 : 0)}";
     }
 
     /// <param name="signer">The name that the handlers must be told; empty for none.</param>

@@ -23,9 +23,11 @@ internal sealed class SignedSpeed : Measure
     private static readonly Figure _floor = BrokerFigures.Detail("CPU time of one verification in C", "µs") with { IsContext = true };
     private static readonly Figure _jobTotal = BrokerFigures.Detail("CPU time of an unsigned job on 5 nodes", "µs");
     private static readonly Figure _signedJobTotal = BrokerFigures.Detail("CPU time of a signed job on 5 nodes", "µs");
-    private static readonly Figure _jobRatio = new("CPU time of a signed job, 5 nodes / an unsigned one's", "", new(GoalKind.AtMost, 3));
+    private static readonly Figure _jobRatio =
+        BrokerFigures.Ratio("CPU time of a signed job, 5 nodes / an unsigned one's");
+
     private static readonly Figure _eventRatio =
-        new("CPU time that a signature adds to an event on a node / one verification", "", new(GoalKind.AtMost, 1.25));
+        BrokerFigures.Ratio("CPU time that a signature adds to an event on a node / one verification");
 
     private readonly bool _isQueue;
     private readonly BurstFigures _unsigned;
@@ -73,8 +75,8 @@ internal sealed class SignedSpeed : Measure
 
     private static void Pipe(Node node, string lines, SigningKeys keys, params string[] flags) => LimitedNetwork.Run(
     [
-        "env", $"SSH_AUTH_SOCK={keys.AgentSocket}", "sh", "-c", """exec "$@" <"$0" >/dev/null""", lines,
-        node.Binary.Path, "event", $"-rpc-addr={node.Rpc}", .. flags, "-stdin", HandledBursts.EventName,
+        "env", $"SSH_AUTH_SOCK={keys.AgentSocket}",
+        .. ShellEvents.CommandFor(lines, node, HandledBursts.EventName, flags),
     ]);
 
     private static double MeasureVerification()
