@@ -72,8 +72,10 @@ spec:
               command: [serf, wait, -alive=0, -timeout=3s]
             timeoutSeconds: 5
             failureThreshold: 6
+          # Every agent holds every waiting job, and this is enough for a full queue of the default size. Without
+          # queues, 32Mi is enough. If you set a limit, add what your handlers need.
           resources:
-            requests: {cpu: 10m, memory: 32Mi}
+            requests: {cpu: 10m, memory: 96Mi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

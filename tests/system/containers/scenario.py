@@ -7,10 +7,12 @@ import time
 import compose_tests
 import image_tests
 import kubernetes_tests
+import memory_tests
 from engine import ROOT, attempt, podman, run
 from harness import Failure
 
-TESTS = {test.__name__: test for module in (image_tests, compose_tests, kubernetes_tests) for test in module.TESTS}
+MODULES = image_tests, memory_tests, compose_tests, kubernetes_tests
+TESTS = {test.__name__: test for module in MODULES for test in module.TESTS}
 
 
 def deny_names() -> None:
