@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Cluster.Results;
 using Serf.Primitives;
 
 namespace Serf.Native.Node;

@@ -18,7 +18,7 @@ public sealed partial class LayeringTests
     private static readonly string[] _clusterLayers =
     [
         "Persistence", "History", "Signing", "Members", "Delivery", "Gossip", "Snapshot", "Store", "Events", "PushPull", "Queries", "Keys",
-        "Reconnect", "Operations", "Files", "Handlers", "WorkQueue", "Turns", "Kept", "Results", "Once", "Health",
+        "Reconnect", "Operations", "Files", "Handlers", "WorkQueue", "Turns", "Kept", "Once", "Health", "Results",
     ];
 
     /// <summary>The references inside Cluster that go against the order.</summary>

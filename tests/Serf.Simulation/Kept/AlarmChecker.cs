@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Health;
 using Serf.Cluster.Members;
-using Serf.Cluster.Results;
 using Serf.Cluster.Turns;
 using Serf.Simulation.Agents;
 

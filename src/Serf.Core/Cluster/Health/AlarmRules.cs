@@ -5,7 +5,7 @@ using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
-using Serf.Cluster.Results;
+using Serf.Cluster.Once;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.History;
 using Serf.Cluster.Kept;
-using Serf.Cluster.Results;
 using Serf.Primitives.Text;
 
 namespace Serf.Cluster.Health;

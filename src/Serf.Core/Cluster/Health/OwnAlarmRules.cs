@@ -4,7 +4,7 @@ using System.Linq;
 using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
-using Serf.Cluster.Results;
+using Serf.Cluster.Once;
 using Serf.Cluster.Turns;
 using Serf.Primitives;
 
@@ -26,18 +26,18 @@ internal sealed class OwnAlarmRules(
             Turns = new(claims.ConvertAll(claim => claim with { Node = $"{self.Name}" }), []),
         };
 
-    /// <summary>Waits only for this node's handler thread. On the node's thread.</summary>
-    /// <param name="found">Called once.</param>
-    public static void Find(SerfNode node, HandlerResultStore results, IHostClock clock, Action<OwnAlarms> found) =>
-        results.Summarize(summary =>
-        {
-            List<MemberInfo> members = node.MembersOfCluster(clock.Now);
-            MemberInfo self = members.First(member => member.Name == node.Name);
-            OwnAlarmRules rules = new(
-                self, members, summary ?? new([], []), node.KeptStatusesOf(members),
-                node.AnswerTurns(clock.Now).Claims, node.MayHandle, clock.WallTime);
-            found(rules.Apply(results.Rollouts) with { OnceJobs = results.OnceJobs.List(clock.WallTime) });
-        });
+    /// <summary>On the node's thread.</summary>
+    /// <param name="summary">Null if the host keeps no records.</param>
+    public static OwnAlarms Find(
+        SerfNode node, NodeSummary? summary, List<RolloutProgress> rollouts, OnceJobs jobs, IHostClock clock)
+    {
+        List<MemberInfo> members = node.MembersOfCluster(clock.Now);
+        MemberInfo self = members.First(member => member.Name == node.Name);
+        OwnAlarmRules rules = new(
+            self, members, summary ?? new([], []), node.KeptStatusesOf(members),
+            node.AnswerTurns(clock.Now).Claims, node.MayHandle, clock.WallTime);
+        return rules.Apply(rollouts) with { OnceJobs = jobs.List(clock.WallTime) };
+    }
 
     public OwnAlarms Apply(List<RolloutProgress> rollouts)
     {

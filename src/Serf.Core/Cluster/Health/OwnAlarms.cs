@@ -1,5 +1,5 @@
 using System.Collections.Generic;
-using Serf.Cluster.Results;
+using Serf.Cluster.Once;
 
 namespace Serf.Cluster.Health;
 

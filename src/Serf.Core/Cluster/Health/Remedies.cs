@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.Kept;
-using Serf.Cluster.Results;
+using Serf.Cluster.Once;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

@@ -4,7 +4,6 @@ using System.Linq;
 using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
-using Serf.Cluster.Results;
 using Serf.Cluster.Turns;
 using Serf.Primitives;
 using Serf.Primitives.Text;

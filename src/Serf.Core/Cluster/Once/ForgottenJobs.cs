@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
-using Serf.Cluster.Results;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Once;

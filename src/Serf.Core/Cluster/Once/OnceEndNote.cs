@@ -1,7 +1,6 @@
 using System;
 using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
-using Serf.Cluster.Results;
 using Serf.Primitives.Text;
 
 namespace Serf.Cluster.Once;

@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Gossip;
-using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 

@@ -1,5 +1,4 @@
 using System;
-using Serf.Cluster.Results;
 using Serf.Primitives.Text;
 
 namespace Serf.Cluster.Once;

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Persistence;

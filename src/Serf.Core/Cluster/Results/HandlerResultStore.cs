@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Primitives;

@@ -2,9 +2,9 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
-using Serf.Primitives;
 
 namespace Serf.Cluster.Results;
 
@@ -40,15 +40,6 @@ internal interface ILocalHandlers
 
     /// <returns>Null unless a run for the event waits for nothing but such a process.</returns>
     OutputHolder? HolderOf(EventId id);
-}
-
-/// <summary>The clocks of a host, for any thread that it runs handlers on.</summary>
-internal interface IHostClock
-{
-    Instant Now { get; }
-
-    /// <summary>Milliseconds since 1970.</summary>
-    long WallTime { get; }
 }
 
 /// <summary>The results in an event store, which outlive the agent.</summary>

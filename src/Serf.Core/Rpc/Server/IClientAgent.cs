@@ -68,7 +68,8 @@ internal interface IClientAgent
     /// <inheritdoc cref="AlarmSurvey.Ask"/>
     void FindAlarms(Action<AlarmReport> found) => found(new([], []));
 
-    /// <inheritdoc cref="OwnAlarmRules.Find"/>
+    /// <summary>Waits only for this node's handler thread. On the node's thread.</summary>
+    /// <param name="found">Called once.</param>
     void FindOwnAlarms(Action<OwnAlarms> found) => found(new());
 
     /// <inheritdoc cref="FileExchange.ManifestOf"/>

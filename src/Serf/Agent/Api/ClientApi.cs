@@ -259,8 +259,12 @@ internal sealed class ClientApi(
 
     void IClientAgent.FindAlarms(Action<AlarmReport> found) => _alarms.Ask(found);
 
-    void IClientAgent.FindOwnAlarms(Action<OwnAlarms> found) =>
-        OwnAlarmRules.Find(_node, router.Link.Results, router, found);
+    void IClientAgent.FindOwnAlarms(Action<OwnAlarms> found)
+    {
+        HandlerResultStore results = router.Link.Results;
+        results.Summarize(
+            summary => found(OwnAlarmRules.Find(_node, summary, results.Rollouts, results.OnceJobs, router)));
+    }
 
     IReadOnlyList<MemberInfo> IClientAgent.PrunedMembers() => _node.PrunedMembers();
 

@@ -4,7 +4,7 @@ using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cluster.History;
-using Serf.Cluster.Results;
+using Serf.Cluster.Once;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
 using Serf.Primitives;

@@ -7,7 +7,6 @@ using Serf.Cluster;
 using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Kept;
-using Serf.Cluster.Results;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Kept;

@@ -7,7 +7,6 @@ using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
-using Serf.Cluster.Results;
 using Serf.Cluster.Turns;
 using Serf.Primitives;
 using Serf.Wire.Messages;

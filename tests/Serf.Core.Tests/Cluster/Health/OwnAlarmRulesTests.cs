@@ -4,7 +4,6 @@ using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.Health;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
-using Serf.Cluster.Results;
 using Serf.Cluster.Turns;
 using Serf.Primitives;
 using Serf.Wire.Messages;

@@ -1,10 +1,10 @@
 using System;
 using Serf.Cluster;
-using Serf.Cluster.Results;
+using Serf.Cluster.Health;
 using Serf.Primitives;
 using Xunit;
 
-namespace Serf.Core.Tests.Cluster.Results;
+namespace Serf.Core.Tests.Cluster.Health;
 
 public sealed class LastRolloutsTests
 {

@@ -3,7 +3,7 @@ using System.Globalization;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
-namespace Serf.Cluster.Results;
+namespace Serf.Cluster.Once;
 
 /// <summary>How the command of one call of <c>serf once</c> has ended.</summary>
 /// <param name="Key">With its period, if it has one.</param>

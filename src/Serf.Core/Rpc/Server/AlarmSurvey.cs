@@ -1,14 +1,16 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.Health;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Turns;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Health;
+namespace Serf.Rpc.Server;
 
 /// <summary>
 /// Asks all members for their summaries when a client wants the alarms, and shares the result among the clients

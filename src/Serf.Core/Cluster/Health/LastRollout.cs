@@ -1,7 +1,7 @@
 using Serf.Cluster.Handlers.Records;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Results;
+namespace Serf.Cluster.Health;
 
 /// <summary>What a node knows of the last rollout of one name.</summary>
 /// <param name="Key">See <see cref="RecordProbe.KeyOf"/>.</param>

@@ -1,7 +1,7 @@
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
-namespace Serf.Cluster.Results;
+namespace Serf.Cluster.Once;
 
 /// <summary>The start of a run, or the order to forget a job.</summary>
 /// <param name="Key">That of the run, or the name of the job.</param>

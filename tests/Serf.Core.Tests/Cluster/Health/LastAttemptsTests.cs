@@ -1,11 +1,11 @@
 using System;
 using Serf.Cluster;
+using Serf.Cluster.Health;
 using Serf.Cluster.History;
-using Serf.Cluster.Results;
 using Serf.Primitives;
 using Xunit;
 
-namespace Serf.Core.Tests.Cluster.Results;
+namespace Serf.Core.Tests.Cluster.Health;
 
 public sealed class LastAttemptsTests
 {

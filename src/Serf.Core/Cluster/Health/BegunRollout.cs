@@ -4,7 +4,7 @@ using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Results;
+namespace Serf.Cluster.Health;
 
 /// <summary>An unfinished rollout of a kept name. Only the nodes that have seen its batches know that.</summary>
 internal sealed record BegunRollout(ByteString Name, ulong Serial)

@@ -6,7 +6,7 @@ using Serf.Cluster.Persistence;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
-namespace Serf.Cluster.Results;
+namespace Serf.Cluster.Health;
 
 /// <summary>
 /// The last attempt of each deploy, with its client's verdict (<c>docs/protocol/alarms.md#verdicts</c>). The tags of
@@ -26,7 +26,8 @@ internal sealed class LastAttempts
     public static FileFormat Format { get; } = new ChecksumFormat(
         version: 1, sizeMax: CountMax * 1024, "The node has forgotten which deploys were trials, or were stopped");
 
-    /// <inheritdoc cref="OnceEnds.Open"/>
+    /// <summary>Without this call, nothing is stored.</summary>
+    /// <inheritdoc cref="StateFile.Read" path="/exception"/>
     public void Open(ResultFiles files) => _save = files.Open(FileName, Format, Load);
 
     public void Add(UserEvent attempt)

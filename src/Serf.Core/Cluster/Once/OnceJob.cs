@@ -2,7 +2,7 @@ using System;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
-namespace Serf.Cluster.Results;
+namespace Serf.Cluster.Once;
 
 /// <summary>A job of <c>serf once</c> that has periods. Times are milliseconds since 1970.</summary>
 /// <param name="Name">See <see cref="OnceEnd.Name"/>.</param>

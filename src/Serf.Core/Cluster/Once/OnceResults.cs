@@ -1,6 +1,7 @@
 using System;
+using Serf.Cluster.Persistence;
 
-namespace Serf.Cluster.Results;
+namespace Serf.Cluster.Once;
 
 /// <summary>
 /// All that a node remembers about the jobs of <c>serf once</c> for its alarms (<c>docs/protocol/once.md#alarms</c>).

@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster.Persistence;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Results;
+namespace Serf.Cluster.Once;
 
 /// <summary>
 /// The period and the last success of each job of <c>serf once</c>, from which an alert notices that it no longer runs

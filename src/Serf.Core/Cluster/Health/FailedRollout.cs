@@ -5,7 +5,7 @@ using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
-namespace Serf.Cluster.Results;
+namespace Serf.Cluster.Health;
 
 /// <summary>A rollout that its client has closed as failed (<c>docs/protocol/alarms.md#answers</c>).</summary>
 /// <param name="Key">See <see cref="RecordProbe.KeyOf"/>.</param>

@@ -1,9 +1,10 @@
 using System.Collections.Generic;
 using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
+using Serf.Cluster.Once;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Results;
+namespace Serf.Cluster.Health;
 
 /// <summary>
 /// A node's answer to <see cref="RecordProbe.Summary"/>. It travels as the output of a result

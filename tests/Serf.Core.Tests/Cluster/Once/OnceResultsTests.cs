@@ -1,8 +1,8 @@
 using System;
-using Serf.Cluster.Results;
+using Serf.Cluster.Once;
 using Xunit;
 
-namespace Serf.Core.Tests.Cluster.Results;
+namespace Serf.Core.Tests.Cluster.Once;
 
 public sealed class OnceResultsTests
 {

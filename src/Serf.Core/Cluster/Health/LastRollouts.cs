@@ -6,7 +6,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Persistence;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Results;
+namespace Serf.Cluster.Health;
 
 /// <summary>
 /// Follows the last rollout of each name, whichever nodes it selects. A node that refuses its batch has no record of
@@ -42,7 +42,8 @@ internal sealed class LastRollouts
     public List<RolloutProgress> Progress =>
         [.. _entries.Select(static entry => entry.Progress).OfType<RolloutProgress>()];
 
-    /// <inheritdoc cref="OnceEnds.Open"/>
+    /// <summary>Without this call, nothing is stored.</summary>
+    /// <inheritdoc cref="StateFile.Read" path="/exception"/>
     public void Open(ResultFiles files, IHostClock clock)
     {
         Attempts.Open(files);

@@ -3,7 +3,7 @@ using Serf.Cluster.Handlers.Records;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
-namespace Serf.Cluster.Results;
+namespace Serf.Cluster.Health;
 
 /// <summary>How far a rollout that is not kept has come, as its batches tell a node.</summary>
 /// <param name="Key">See <see cref="RecordProbe.KeyOf"/>.</param>

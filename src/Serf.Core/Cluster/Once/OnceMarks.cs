@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster.Persistence;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Results;
+namespace Serf.Cluster.Once;
 
 /// <summary>A stored list with one mark for each job (<c>docs/protocol/once.md#alarms</c>).</summary>
 /// <param name="afterDamage">What the loss of the file means.</param>

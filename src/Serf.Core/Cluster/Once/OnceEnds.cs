@@ -4,7 +4,7 @@ using System.Linq;
 using Serf.Cluster.Persistence;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Results;
+namespace Serf.Cluster.Once;
 
 /// <summary>
 /// The last end of each job of <c>serf once</c> that has failed lately (<c>docs/protocol/alarms.md#jobs</c>). A success

@@ -3,7 +3,7 @@ using Serf.Cluster.Kept;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
-namespace Serf.Cluster.Results;
+namespace Serf.Cluster.Health;
 
 /// <summary>A deploy that has succeeded without being kept (<c>docs/protocol/alarms.md#trials</c>).</summary>
 /// <param name="Time">When it began, in milliseconds since 1970.</param>

@@ -1,8 +1,7 @@
 using System;
-using Serf.Cluster.Persistence;
 using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster.Results;
+namespace Serf.Cluster.Persistence;
 
 /// <summary>
 /// Opens the state files of results that other members know too. Nothing waits for their writes, and a write that

@@ -1,9 +1,8 @@
 using System;
 using Serf.Cluster.Once;
-using Serf.Cluster.Results;
 using Xunit;
 
-namespace Serf.Core.Tests.Cluster.Results;
+namespace Serf.Core.Tests.Cluster.Once;
 
 public sealed class OnceEndsTests
 {
