@@ -96,7 +96,7 @@ public sealed class PrefetchTests : QueueTest
 
     [Theory]
     [InlineData("-event-handler=one:queue,prefetch:8=true")]
-    [InlineData("-event-worker=user:queue,prefetch:8=true")]
+    [InlineData("-event-worker=query:queue,prefetch:8=true")]
     public void Other_handlers_cannot_have_the_option(string flag)
     {
         CliResult check = Life("n0", null).Cli("agent", "-check", flag);

@@ -54,6 +54,8 @@ public sealed class SimulationTests
         Assert.True(campaign.Total[CoveragePoint.StoreTorn] > 0);
         Assert.True(campaign.Total[CoveragePoint.StoreFileRemoved] > 0);
         Assert.True(campaign.Total[CoveragePoint.StoreSyncFailed] > 0);
+        Assert.True(campaign.Total[CoveragePoint.HandlerPrefetch] > 0);
+        Assert.True(campaign.Total[CoveragePoint.HandlerExitInBatch] > 0);
         Assert.Empty(campaign.Total.Excuses.Overused());
     }
 

@@ -77,6 +77,13 @@ internal sealed class HandlerChecker(ExcuseTally excuses)
         return complaint;
     }
 
+    /// <summary>A handler runs for an event, and <see cref="PrefetchChecker"/> decides whether it may.</summary>
+    public void Receive(string handler, int number)
+    {
+        _owed.Remove((handler, number));
+        _records.TryAdd((handler, number), new Record());
+    }
+
     /// <summary>The process of a run has ended.</summary>
     public void EndProcess(string handler) => _running.Remove(handler);
 

@@ -50,6 +50,7 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
         _runs.StoredEnd = end;
         _runs.Table.InterruptedDelay = TimeSpan.FromSeconds(2);
         _runs.Retries = machine.Retries;
+        machine.PrefetchChecker.StartAgent();
         Configure();
         PlanReload();
     }
@@ -90,6 +91,7 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
         }
 
         _runs.End();
+        _runs.Table.Queues.ForEach(static queue => (queue.Worker as SimWorker)?.Kill());
         _runs.Table.Close();
     }
 
@@ -102,10 +104,18 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
 
     void IHandlerHost.Start(HandlerQueue queue, HandlerInvocation invocation)
     {
-        if (_random.Below(50) == 0)
+        if (!invocation.IsPrefetched && _random.Below(50) == 0)
         {
             _world.Report.See(CoveragePoint.HandlerNotStarted);
+            _runs.ReleasePrefetched(queue);
             _runs.Complete(queue, invocation, new RunOutcome("fork/exec /bin/sh: resource temporarily unavailable", IsAttempt: false));
+            return;
+        }
+
+        if (queue.IsWorker)
+        {
+            queue.Worker ??= new SimWorker(_world, _host, _machine, _runs, queue, Pass);
+            ((SimWorker)queue.Worker).Begin(invocation);
             return;
         }
 
@@ -141,6 +151,11 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
 
     void IHandlerObserver.Ended(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver)
     {
+        if (SimMachine.NameOf(command) == SimMachine.WorkerName && !_world.Options.IsHostile)
+        {
+            _host.Require(_machine.PrefetchChecker.Report(invocation, outcome, isOver));
+        }
+
         if (isOver)
         {
             _machine.Checker.GiveUp(SimMachine.NameOf(command), SimEvents.NumberOf((UserEvent)invocation.Event));
@@ -255,6 +270,7 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
         }
 
         long now = ((IHandlerHost)this).Now;
+        StartWorkers(now);
         long next;
         do
         {
@@ -269,6 +285,23 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
         if (next != long.MaxValue)
         {
             WakeAt(_world.Now + TimeSpan.FromMilliseconds(Math.Max(next - now, 1)));
+        }
+    }
+
+    private void StartWorkers(long now)
+    {
+        foreach (HandlerQueue queue in _runs.Table.Queues.FindAll(static queue => queue.IsWorker))
+        {
+            while (!queue.IsActive && queue.IsReady(now, takesStored: true))
+            {
+                queue.IsActive = true;
+                _runs.Begin(queue);
+            }
+
+            if (!queue.IsActive && queue.Filters.Count == 0)
+            {
+                _runs.Table.Remove(queue);
+            }
         }
     }
 

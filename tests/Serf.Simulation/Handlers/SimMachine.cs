@@ -10,6 +10,8 @@ namespace Serf.Simulation.Handlers;
 /// <summary>The files, processes and configuration of the handlers of one node, through all lives of its agent.</summary>
 internal sealed class SimMachine
 {
+    public const string WorkerName = "prefetching";
+
     private const ulong Salt = 0x4A4D_1E25_4A4D_1E25;
 
     // By the first word of their commands. The last one must not be repeated.
@@ -19,6 +21,10 @@ internal sealed class SimMachine
     private List<HandlerRule> _rules = [];
     private readonly int[] _versions = new int[_names.Length];
 
+    // The option of a further, persistent handler; 0 if the machine has none.
+    private readonly int _prefetch;
+    private int _workerVersion;
+
     public SimMachine(SimWorld world, ulong seed, Func<string?> fault, Func<bool> syncFault)
     {
         Random = new SimRandom(seed ^ Salt);
@@ -26,6 +32,8 @@ internal sealed class SimMachine
         Checker = new HandlerChecker(world.Report.Excuses);
         Checkpoints = new SimCheckpoints(fault, FailsToSync) { Synced = key => Checker.Sync(NameOf(key.Command)) };
         Retries = new HandlerRetryPolicy(Random.Below(3), KeepsOrder: Random.Below(2) == 0, TimeSpan.Zero);
+        _prefetch = Random.Below(2) == 0 ? 0 : 2 << Random.Below(5);
+        PrefetchChecker = new PrefetchChecker(_prefetch, Retries);
 
         bool FailsToSync()
         {
@@ -48,6 +56,8 @@ internal sealed class SimMachine
 
     public HandlerChecker Checker { get; }
 
+    public PrefetchChecker PrefetchChecker { get; }
+
     public HandlerRetryPolicy Retries { get; }
 
     public static string NameOf(string command) => command.Split(' ')[0];
@@ -60,6 +70,13 @@ internal sealed class SimMachine
         for (int index = 0; index < _names.Length; index++)
         {
             rules.AddRange(HandlerRule.Parse($"{_filters[index]}={_names[index]} {_versions[index]}"));
+        }
+
+        if (_prefetch > 0)
+        {
+            _workerVersion += Random.Below(2);
+            rules.AddRange(HandlerRule.Parse(
+                $"user,prefetch:{_prefetch},fatal:{SimWorker.FatalCode}={WorkerName} {_workerVersion}", isWorker: true));
         }
 
         _rules = rules;
@@ -82,5 +99,6 @@ internal sealed class SimMachine
         Processes.LosePower();
         Checkpoints.LosePower(() => Random.Below(2) == 0);
         Checker.LosePower();
+        PrefetchChecker.LosePower();
     }
 }

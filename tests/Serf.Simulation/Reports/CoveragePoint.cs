@@ -112,4 +112,6 @@ internal enum CoveragePoint
     HandlerNotStarted,
     HandlerReload,
     HandlerEndsAgent,
+    HandlerPrefetch,
+    HandlerExitInBatch,
 }

@@ -11,7 +11,7 @@ namespace Serf.Cluster.Handlers;
 /// <param name="Timeout">Null for <c>handler_timeout</c>; zero for no limit.</param>
 /// <param name="Retries">Null for <c>handler_retries</c>.</param>
 /// <param name="Concurrency">How many jobs run at once on this node; null for one.</param>
-/// <param name="Prefetch">How many jobs a persistent handler has on its stdin at once; null for one.</param>
+/// <param name="Prefetch">How many events or jobs a persistent handler gets at once; null for one.</param>
 /// <param name="Fatal">The exit code by which the handler says that no retry can help; null for none.</param>
 internal readonly record struct HandlerOptions(
     TimeSpan? Timeout = null, int? Retries = null, int? Concurrency = null, int? Prefetch = null, int? Fatal = null)
@@ -33,6 +33,29 @@ internal readonly record struct HandlerOptions(
         new(Timeout ?? other.Timeout, Retries ?? other.Retries, Concurrency ?? other.Concurrency,
             Prefetch ?? other.Prefetch, Fatal ?? other.Fatal);
 
+    /// <summary>Reads the options among the words before a command.</summary>
+    /// <exception cref="SerfException">One is not valid.</exception>
+    public static HandlerOptions Parse(string[] words)
+    {
+        HandlerOptions options = default;
+        string previous = "";
+        foreach (string word in words)
+        {
+            if (IsOption(word))
+            {
+                options = options.With(word);
+            }
+            else if (previous.Split(':')[0] == FatalWord && int.TryParse(word, CultureInfo.InvariantCulture, out _))
+            {
+                throw RejectSecondCode($"{previous},{word}");
+            }
+
+            previous = word;
+        }
+
+        return options;
+    }
+
     /// <summary>Adds an option.</summary>
     /// <exception cref="SerfException">Its value is not valid.</exception>
     public HandlerOptions With(string word)
@@ -47,8 +70,7 @@ internal readonly record struct HandlerOptions(
             TimeoutWord => throw Reject(word, "a duration, such as timeout:10m"),
             RetriesWord => this with { Retries = Count(word, value, 0, RetryCountMax) },
             PrefetchWord => this with { Prefetch = Count(word, value, 1, JobSlot.BatchCountMax) },
-            FatalWord when Fatal is not null =>
-                throw new SerfException($"Invalid event script: option '{word}': only one exit code can be fatal"),
+            FatalWord when Fatal is not null => throw RejectSecondCode(word),
             FatalWord => this with { Fatal = ExitCode(word, value) },
             _ => this with { Concurrency = Count(word, value, 1, Limits.HandlerCountMax) },
         };
@@ -72,6 +94,9 @@ internal readonly record struct HandlerOptions(
         byte.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out byte code) && code > 0
             ? code
             : throw Reject(word, "an exit code from 1 to 255, such as fatal:65");
+
+    private static SerfException RejectSecondCode(string text) =>
+        new($"Invalid event script: option '{text}': only one exit code can be fatal");
 
     private static SerfException Reject(string word, string expected) =>
         new($"Invalid event script: option '{word}' needs {expected}");

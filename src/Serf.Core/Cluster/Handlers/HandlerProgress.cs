@@ -53,7 +53,7 @@ internal sealed class HandlerProgress
     private const byte KeptFormatVersion = 1;
 
     // Taken, and not finished.
-    private readonly SortedDictionary<ulong, OpenEvent> _open = [];
+    private readonly SortedList<ulong, OpenEvent> _open = [];
     private readonly HashSet<ulong> _withFiles = [];
     private readonly Dictionary<ByteString, Merging> _merging = new(ByteString.Comparer);
 
@@ -66,18 +66,7 @@ internal sealed class HandlerProgress
     public ulong Next { get; private set; }
 
     /// <summary>The position of the first event that is not finished.</summary>
-    public ulong First
-    {
-        get
-        {
-            foreach (ulong position in _open.Keys)
-            {
-                return Math.Min(position, Next);
-            }
-
-            return Next;
-        }
-    }
+    public ulong First => _open.Count == 0 ? Next : Math.Min(_open.GetKeyAtIndex(0), Next);
 
     /// <summary>Events that were taken and are not finished, by their positions.</summary>
     public IReadOnlyDictionary<ulong, OpenEvent> Open => _open;

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Cluster.Delivery;
 using Serf.Primitives;
@@ -26,6 +27,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     private readonly List<int> _ranks = [];
     private HandlerInvocation? _mergedLast;
     private long _weight;
+    private bool _hasSkippedPrefetched;
 
     /// <summary>
     /// Empty after a reload has removed the handler. Waiting events are still delivered to it.
@@ -41,7 +43,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// <summary>The command never runs again for an event.</summary>
     public bool IsOnce { get; set; }
 
-    /// <summary>The command keeps running, and receives one event at a time.</summary>
+    /// <summary>The command keeps running, and receives its events as lines.</summary>
     public bool IsWorker { get; init; }
 
     /// <summary>It takes part in the <see cref="MemberEventOrder"/>, also after a reload has removed it.</summary>
@@ -96,6 +98,18 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
         ? new(ApplicationHandler.Prefix + FilterText, Command)
         : new($"{(IsWorker ? "worker " : "")}{FilterText}{(SlotNumber > 0 ? $",{SlotNumber}" : "")}", Command);
 
+    /// <summary>
+    /// The events or jobs that the program has behind the running one. They come next, even if a reload has given their
+    /// source to another command.
+    /// </summary>
+    public Queue<HandlerInvocation> Prefetched { get; } = [];
+
+    /// <summary>One of its filters has <c>prefetch</c>, or had it before a reload.</summary>
+    public bool HasHadPrefetch { get; set; }
+
+    /// <summary>Without jobs, which the work queue counts.</summary>
+    public int PrefetchedEventCount => TakesJobs ? 0 : Prefetched.Count;
+
     public int WaitingCount => _waiting.Count;
 
     /// <summary>The next event apart from those of the <see cref="Source"/>; null for none.</summary>
@@ -127,7 +141,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// <param name="takesStored">False to leave events to the store.</param>
     public bool IsReady(long now, bool takesStored) =>
         (_waiting.Count > 0 && !WaitsForOrphan)
-        || ((takesStored || Slot is { HasPrefetched: true }) && Source is not null && Source.IsReady(now));
+        || (takesStored && Source is not null && Source.IsReady(now));
 
     /// <summary>The source whose checkpoint notes the process of a run for the next agent; null for none.</summary>
     public HandlerSource? RecorderOf(HandlerInvocation invocation) =>
@@ -220,19 +234,52 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
             return WithOptions(Source!.Begin());
         }
 
-        HandlerInvocation invocation = WithOptions(_waiting.Dequeue().Invocation);
-        _weight -= Weigh(invocation.Event);
-        if (_mergedLast is not null && _waiting.Count <= depthMax / 2)
-        {
-            foreach (MemberEvent changed in _merged.Take())
-            {
-                Enqueue(RunOf(_mergedLast with { Event = changed }));
-            }
+        return WithOptions(Dequeue());
+    }
 
-            _mergedLast = null;
+    /// <summary>Moves the events that follow a run to <see cref="Prefetched"/>.</summary>
+    /// <param name="source">That of the run.</param>
+    /// <param name="mayStart">Whether an event could start at once.</param>
+    public void Prefetch(HandlerSource? source, int countMax, Predicate<HandlerInvocation> mayStart)
+    {
+        _hasSkippedPrefetched = false;
+        List<HandlerInvocation> taken = source switch
+        {
+            JobSlot slot => slot.Prefetch(countMax, mayStart),
+            StoredEventQueue stored => stored.Prefetch(countMax, mayStart),
+            _ => DequeueWhile(countMax, mayStart),
+        };
+        foreach (HandlerInvocation next in taken)
+        {
+            Prefetched.Enqueue(next with { Source = source, Options = OptionsFor(next.Event), IsPrefetched = true });
+        }
+    }
+
+    /// <summary>Lets the prefetched events wait again. There must be some.</summary>
+    /// <returns>Those that do not wait, because a user has skipped them meanwhile.</returns>
+    public List<HandlerInvocation> PutBackPrefetched()
+    {
+        List<HandlerInvocation> events = [];
+        while (Prefetched.TryDequeue(out HandlerInvocation? next))
+        {
+            events.Add(next with { Options = default, IsPrefetched = false });
         }
 
-        return invocation;
+        if (events[0].Source is { } source)
+        {
+            return source.TryPutBack(events) ? [] : events;
+        }
+
+        if (_hasSkippedPrefetched)
+        {
+            return events;
+        }
+
+        List<WaitingRun> later = [.. _waiting];
+        _waiting.Clear();
+        events.ForEach(invocation => Enqueue(RunOf(invocation)));
+        later.ForEach(_waiting.Enqueue);
+        return [];
     }
 
     /// <summary>Starts reconfiguring the handler, with no filters yet.</summary>
@@ -274,6 +321,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
         _ = _merged.Take();
         _mergedLast = null;
         _weight = 0;
+        _hasSkippedPrefetched = true;
         Stored?.Skip(end, counts);
         Slot?.EndOrphan(failure: null);
         return count;
@@ -284,6 +332,34 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
 
     /// <summary>Adds a run that a user has requested, even if the queue is full.</summary>
     public void Repeat(HandlerInvocation invocation) => Enqueue(RunOf(invocation));
+
+    private List<HandlerInvocation> DequeueWhile(int countMax, Predicate<HandlerInvocation> mayStart)
+    {
+        List<HandlerInvocation> taken = [];
+        while (taken.Count < countMax && FirstWaiting is { } next && mayStart(next))
+        {
+            taken.Add(Dequeue());
+        }
+
+        return taken;
+    }
+
+    private HandlerInvocation Dequeue()
+    {
+        HandlerInvocation invocation = _waiting.Dequeue().Invocation;
+        _weight -= Weigh(invocation.Event);
+        if (_mergedLast is not null && _waiting.Count <= depthMax / 2)
+        {
+            foreach (MemberEvent changed in _merged.Take())
+            {
+                Enqueue(RunOf(_mergedLast with { Event = changed }));
+            }
+
+            _mergedLast = null;
+        }
+
+        return invocation;
+    }
 
     private HandlerInvocation WithOptions(HandlerInvocation invocation)
     {

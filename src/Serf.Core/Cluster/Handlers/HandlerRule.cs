@@ -9,7 +9,7 @@ namespace Serf.Cluster.Handlers;
 /// A command and the events that it runs for (docs/event-handlers.md#syntax).
 /// </summary>
 /// <param name="Command">Passed to <c>/bin/sh -c</c> without changes.</param>
-/// <param name="IsWorker">The command keeps running, and receives one event at a time.</param>
+/// <param name="IsWorker">The command keeps running, and receives its events as lines.</param>
 /// <param name="IsOnce">The command never runs again for an event, however its run has ended.</param>
 internal sealed record HandlerRule(
     EventFilter Filter, string Command, bool IsWorker = false, bool IsOnce = false)
@@ -39,8 +39,7 @@ internal sealed record HandlerRule(
         string filters =
             string.Join(
                 ',', Array.FindAll(words, word => word != OnceWord && !HandlerOptions.IsOption(word)));
-        HandlerOptions options = default;
-        Array.ForEach(Array.FindAll(words, HandlerOptions.IsOption), word => options = options.With(word));
+        HandlerOptions options = HandlerOptions.Parse(words);
         bool isOnce = Array.IndexOf(words, OnceWord) >= 0;
         string command = specification[(split + 1)..];
 
@@ -72,15 +71,31 @@ internal sealed record HandlerRule(
                     : $"Invalid event script: '{filter}' cannot have concurrency: only one: handlers can");
             }
 
-            if (options.Prefetch is not null && !(filter.IsForJobs && isWorker))
-            {
-                throw new SerfException(
-                    $"Invalid event script: '{filter}' cannot have prefetch: only one: handlers in event_workers can");
-            }
-
             handlers.Add(new(filter, command, isWorker, isOnce) { Options = options });
         }
 
+        if (options.Prefetch is not null && FindPrefetchConflict(handlers) is { } reason)
+        {
+            throw new SerfException($"Invalid event script: '{handlers[0].Filter}' cannot have prefetch: {reason}");
+        }
+
         return handlers;
+    }
+
+    private static string? FindPrefetchConflict(List<HandlerRule> handlers)
+    {
+        if (!handlers[0].IsWorker)
+        {
+            return "only handlers in event_workers can";
+        }
+
+        if (handlers[0].IsOnce)
+        {
+            return $"it has {OnceWord}, but prefetched events run again after a crash";
+        }
+
+        return handlers.Exists(static handler => handler.Filter.IsForUserEvents)
+            ? null
+            : "only user: and one: handlers can";
     }
 }

@@ -292,22 +292,50 @@ internal sealed class HandlerScheduler(
         BeginRun(queue, invocation);
     }
 
-    /// <summary>The jobs that a persistent handler gets together with the one that starts now.</summary>
-    /// <returns>Null for none.</returns>
-    public List<HandlerInvocation>? Prefetch(HandlerQueue queue, HandlerInvocation invocation) =>
-        invocation is { Options.Prefetch: int count, IsPrefetched: false, Source: JobSlot slot } && queue.Slot == slot
-            ? slot.Prefetch(count - 1, job => MayStartAtOnce(job, AgeMax))
-            : null;
+    /// <summary>
+    /// Begins the runs of prefetched events, until one has no answer yet. Call this after a persistent handler's run.
+    /// </summary>
+    public void BeginPrefetched(HandlerQueue queue)
+    {
+        if (queue.IsActive || queue.Prefetched.Count == 0)
+        {
+            return;
+        }
+
+        queue.BegunAt = Host.Now;
+        while (!queue.IsActive && queue.Prefetched.TryDequeue(out HandlerInvocation? next))
+        {
+            queue.IsActive = true;
+            next.Source?.BeginPrefetched();
+            BeginRun(queue, next);
+        }
+
+        // One write notes all answers that have come together.
+        if (queue.RunningInvocation?.Source is StoredEventQueue stored)
+        {
+            Table.Save(stored.Checkpoint);
+        }
+    }
+
+    /// <summary>The program of a persistent handler has ended. Call this before its run completes.</summary>
+    public void ReleasePrefetched(HandlerQueue queue)
+    {
+        if (queue.Prefetched.Count == 0)
+        {
+            return;
+        }
+
+        foreach (HandlerInvocation skipped in queue.PutBackPrefetched())
+        {
+            Observer.Dropped(skipped, queue.Command, "skipped");
+        }
+    }
 
     /// <summary>The events that an application gets with the one that starts now. They go on waiting.</summary>
-    public List<HandlerInvocation> Peek(HandlerQueue queue, HandlerInvocation first, int countMax)
-    {
-        return first.Source is StoredEventQueue stored && IsPlain(first) ? stored.Peek(countMax, IsPlain) : [];
-
-        // The steps of a rollout, and the versions of a kept name, are on the disk before each run.
-        bool IsPlain(HandlerInvocation one) => ((UserEvent)one.Event).Rollout == default
-            && MayStartAtOnce(one, AgeMaxOf(queue)) && !Kept.Concerns(queue, one) && Kept.Check(queue, one) is null;
-    }
+    public List<HandlerInvocation> Peek(HandlerQueue queue, HandlerInvocation first, int countMax) =>
+        first.Source is StoredEventQueue stored && FitsBatch(queue, first)
+            ? stored.Peek(countMax, next => FitsBatch(queue, next))
+            : [];
 
     /// <summary>An application has begun the next result of <see cref="Peek"/>.</summary>
     /// <returns>Its run; null if the event has been skipped meanwhile.</returns>
@@ -569,6 +597,11 @@ internal sealed class HandlerScheduler(
             _ = Records.Begin(plain, invocation.IsRepeat);
         }
 
+        if (invocation is { Options.Prefetch: int count, IsPrefetched: false } && MayLeadBatch(script, invocation))
+        {
+            Prefetch(script, invocation.Source, count - 1);
+        }
+
         Host.Start(script, invocation);
     }
 
@@ -578,10 +611,59 @@ internal sealed class HandlerScheduler(
         Free(script);
     }
 
-    // Any other job gets its own turn, in which it waits, or ends with the reason.
-    private bool MayStartAtOnce(HandlerInvocation job, TimeSpan ageMax) =>
-        job.Event is UserEvent { Files: null } userEvent && IsInTime(userEvent, ageMax)
-        && Gate?.RejectionOf(job, Host.WallTime) is null && Gate?.IsUnsaved(job) != true;
+    // A method of its own, so that other runs allocate no closure.
+    private void Prefetch(HandlerQueue queue, HandlerSource? source, int countMax) => queue.Prefetch(
+        source, countMax, next => queue.OptionsFor(next.Event).Prefetch is not null && FitsBatch(queue, next));
+
+    private bool MayLeadBatch(HandlerQueue queue, HandlerInvocation first)
+    {
+        // A reload or a stop has come while the run waited for its files, or for the disk.
+        if (first.Source is { } source && (source != queue.Source || LeavesStored))
+        {
+            return false;
+        }
+
+        if (queue.TakesJobs)
+        {
+            return true;
+        }
+
+        // Another rule for the same command has no-repeat, and a crash would repeat the batch.
+        if (queue.IsOnce)
+        {
+            return false;
+        }
+
+        // Later events wait for the result of a retry.
+        return first.Attempt == 1 && FitsBatch(queue, first);
+    }
+
+    // Any other event or job gets its own turn, in which it waits, or ends with the reason.
+    private bool FitsBatch(HandlerQueue queue, HandlerInvocation invocation)
+    {
+        if (invocation.Event is not UserEvent { Files: null } userEvent || !IsInTime(userEvent, AgeMaxOf(queue)))
+        {
+            return false;
+        }
+
+        if (Gate is { } gate && (gate.RejectionOf(invocation, Host.WallTime) is not null || gate.IsUnsaved(invocation)))
+        {
+            return false;
+        }
+
+        if (queue.TakesJobs)
+        {
+            return true;
+        }
+
+        // The steps of a rollout, and the versions of a kept name, are on the disk before each run.
+        if (userEvent.Rollout != default || Kept.Concerns(queue, invocation))
+        {
+            return false;
+        }
+
+        return !invocation.IsRepeat && Kept.Check(queue, invocation) is null;
+    }
 
     // A method of its own, so that other runs allocate no closure.
     private void LaunchWithCopies(HandlerQueue script, HandlerInvocation invocation) =>
@@ -693,6 +775,23 @@ internal sealed class HandlerScheduler(
         }
     }
 
+    // The next run of a busy worker begins in this turn. One write of the checkpoint then notes both.
+    private bool BeginsNextAtOnce(HandlerQueue queue, HandlerSource source)
+    {
+        if (queue.Prefetched.Count > 0)
+        {
+            return true;
+        }
+
+        // Member events and queries come first, and their runs write no checkpoint.
+        if (LeavesStored || queue.WaitingCount > 0)
+        {
+            return false;
+        }
+
+        return queue is { IsWorker: true, Application: null } && source.IsReady(Host.Now);
+    }
+
     /// <param name="outcome">Changed if the end of the agent has cut the run short.</param>
     /// <returns>False if the event is retried.</returns>
     private bool EndStored(HandlerQueue queue, HandlerInvocation invocation, ref RunOutcome outcome)
@@ -718,9 +817,7 @@ internal sealed class HandlerScheduler(
         bool isOver = source.End(invocation, outcome, retries);
         ReadStored(queue);
 
-        // The next run of a busy worker begins in this turn. One write then notes both.
-        bool isBusy = queue is { IsWorker: true, Application: null }
-            && outcome.IsSuccess && !LeavesStored && !isEnding && source.IsReady(Host.Now);
+        bool isBusy = outcome.IsSuccess && !isEnding && BeginsNextAtOnce(queue, source);
         if (!isBusy && !queue.TakesJobs && queue.Application is not { DefersSave: true })
         {
             Table.Save(source.Checkpoint);

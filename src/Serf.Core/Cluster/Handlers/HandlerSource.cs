@@ -52,6 +52,13 @@ internal abstract class HandlerSource(IHandlerHost host, HandlerCheckpoint check
     /// <summary>Dequeues the next event for its run.</summary>
     public abstract HandlerInvocation Begin();
 
+    /// <summary>It is the turn of the first event that a program has prefetched.</summary>
+    public abstract void BeginPrefetched();
+
+    /// <summary>Takes back all prefetched events, because their program has ended before their turn.</summary>
+    /// <returns>False if a user has skipped them meanwhile.</returns>
+    public abstract bool TryPutBack(List<HandlerInvocation> prefetched);
+
     /// <summary>A run has ended.</summary>
     /// <returns>False if the event is retried.</returns>
     public abstract bool End(HandlerInvocation invocation, RunOutcome outcome, HandlerRetryPolicy retries);

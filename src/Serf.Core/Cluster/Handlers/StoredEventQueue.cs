@@ -28,6 +28,9 @@ internal sealed class StoredEventQueue : HandlerSource
 
     private readonly LinkedList<HandlerInvocation> _waiting = [];
 
+    // The positions of the events that a program has behind the running one. They are open, and have not begun.
+    private readonly Queue<ulong> _prefetched = [];
+
     // Events that were taken and not finished before the agent's restart.
     private readonly SortedSet<ulong> _resumed = [];
 
@@ -35,6 +38,9 @@ internal sealed class StoredEventQueue : HandlerSource
     private readonly List<(HandlerInvocation Invocation, long At)> _retries = [];
     private long _size;
     private long _retryAt;
+
+    // The last event of the present batch that waits for a retry. Later events of the batch go back behind it.
+    private LinkedListNode<HandlerInvocation>? _lastFailed;
 
     // Since when the handler has met only events that are in doubt; null if it has not.
     private long? _doubtedAt;
@@ -137,7 +143,7 @@ internal sealed class StoredEventQueue : HandlerSource
         get
         {
             // After a reload, the previous handler may still be running.
-            if (_running is not null || Orphan is not null)
+            if (_running is not null || _prefetched.Count > 0 || Orphan is not null)
             {
                 return long.MaxValue;
             }
@@ -294,6 +300,7 @@ internal sealed class StoredEventQueue : HandlerSource
 
     public override HandlerInvocation Begin()
     {
+        _lastFailed = null;
         int retry = FindDueRetry();
         HandlerInvocation invocation = retry < 0 ? _waiting.First!.Value : _retries[retry].Invocation;
         if (retry < 0)
@@ -339,6 +346,44 @@ internal sealed class StoredEventQueue : HandlerSource
 
     /// <summary>Whether <see cref="Begin"/> would take this result of <see cref="Peek"/>.</summary>
     public bool IsNext(HandlerInvocation invocation) => ReferenceEquals(_waiting.First?.Value, invocation);
+
+    /// <summary>Dequeues the results of <see cref="Peek"/> for a program that gets them with the running one.</summary>
+    public List<HandlerInvocation> Prefetch(int countMax, Predicate<HandlerInvocation> mayStart)
+    {
+        List<HandlerInvocation> taken = Peek(countMax, mayStart);
+        foreach (HandlerInvocation invocation in taken)
+        {
+            _waiting.RemoveFirst();
+            _size -= SizeOf(invocation);
+            _prefetched.Enqueue(PositionOf(invocation));
+        }
+
+        return taken;
+    }
+
+    public override void BeginPrefetched()
+    {
+        _running = _prefetched.Dequeue();
+        _interruptedAge = 0;
+        Progress.Begin(_running.Value);
+    }
+
+    public override bool TryPutBack(List<HandlerInvocation> prefetched)
+    {
+        _prefetched.Clear();
+        if (PositionOf(prefetched[0]) < _skippedEnd)
+        {
+            prefetched.ForEach(invocation => Progress.End(PositionOf(invocation)));
+            return false;
+        }
+
+        for (int index = prefetched.Count - 1; index >= 0; index--)
+        {
+            PutBack(prefetched[index]);
+        }
+
+        return true;
+    }
 
     /// <summary>Puts back the event of the run that has begun, if it must wait for the clock.</summary>
     public bool TryHold(HandlerInvocation invocation, ClockHold hold)
@@ -483,7 +528,7 @@ internal sealed class StoredEventQueue : HandlerSource
     }
 
     /// <summary>
-    /// Skips all waiting events. A run in progress continues, but is not retried if it fails.
+    /// Skips all waiting events. Those that a program has already continue, but are not retried if they fail.
     /// </summary>
     /// <param name="next">The position of the next event.</param>
     /// <param name="counts">Receives the events that are in memory.</param>
@@ -502,6 +547,12 @@ internal sealed class StoredEventQueue : HandlerSource
         _retryAt = 0;
         _doubtedAt = null;
         Progress.Reset(next, _running);
+        foreach (ulong position in _prefetched)
+        {
+            Progress.Take(position);
+        }
+
+        _lastFailed = null;
         _skippedEnd = next;
         IsOpening = false;
 
@@ -527,7 +578,7 @@ internal sealed class StoredEventQueue : HandlerSource
         return null;
     }
 
-    private int FindDueRetry() => _retries.FindIndex(one => one.At <= Host.Now);
+    private int FindDueRetry() => _retries.Count == 0 ? -1 : _retries.FindIndex(one => one.At <= Host.Now);
 
     private void EndDoubtIfIdle()
     {
@@ -582,13 +633,18 @@ internal sealed class StoredEventQueue : HandlerSource
         if (waits)
         {
             _retryAt = at;
-            _size += SizeOf(invocation);
-            _waiting.AddFirst(invocation);
+            _lastFailed = PutBack(invocation);
         }
         else
         {
             _retries.Add((invocation, at));
         }
+    }
+
+    private LinkedListNode<HandlerInvocation> PutBack(HandlerInvocation invocation)
+    {
+        _size += SizeOf(invocation);
+        return _lastFailed is null ? _waiting.AddFirst(invocation) : _waiting.AddAfter(_lastFailed, invocation);
     }
 
     // An event that was taken before the agent's start.

@@ -49,7 +49,8 @@ internal static class HandlerVariable
     {
         try
         {
-            return text.IndexOf('=', StringComparison.Ordinal) > 0 && HandlerRule.Parse(text).Count > 0;
+            // A persistent handler can have every option. The setting's own check refuses those that a script cannot.
+            return text.IndexOf('=', StringComparison.Ordinal) > 0 && HandlerRule.Parse(text, isWorker: true).Count > 0;
         }
         catch (SerfException)
         {

@@ -80,7 +80,7 @@ internal sealed partial class HandlerLoop
             queue.Command,
             queue.IsWorker,
             queue.Running is not null,
-            queue.CountWaiting(scheduler.StoredEnd),
+            queue.CountWaiting(scheduler.StoredEnd) + queue.PrefetchedEventCount,
             queue.Source is null ? -1 : (long)(queue.Stored?.Checkpoint.Progress.Next ?? scheduler.StoredEnd),
             queue.LastStatus,
             scheduler.PauseOf(queue),
@@ -157,6 +157,12 @@ internal sealed partial class HandlerLoop
         foreach (HandlerQueue queue in Table.Queues)
         {
             if (queue is { WaitingCount: > 0, IsAbsent: false } || (_drainsToTheEnd && queue.IsActive))
+            {
+                return true;
+            }
+
+            // The end of the agent kills the program, which may not have read them yet.
+            if (queue.PrefetchedEventCount > 0)
             {
                 return true;
             }

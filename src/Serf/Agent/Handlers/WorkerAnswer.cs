@@ -8,16 +8,24 @@ namespace Serf.Agent.Handlers;
 /// <summary>What a line from the program of a <see cref="Worker"/> means.</summary>
 internal static class WorkerAnswer
 {
+    /// <param name="mayHaveId">
+    /// The program is written for <c>prefetch</c>. It cannot know for which events that option is set, or still set.
+    /// </param>
     /// <returns>Null if the line is no answer to this event.</returns>
-    public static RunOutcome? Parse(string line, HandlerInvocation invocation)
+    public static RunOutcome? Parse(string line, HandlerInvocation invocation, bool mayHaveId)
     {
-        string prefix = PrefixOf(invocation);
-        if (!line.StartsWith(prefix, StringComparison.Ordinal))
+        int start = mayHaveId ? SkipId(line, invocation.Event) : 0;
+        if (start == 0 && NeedsId(invocation))
         {
             return null;
         }
 
-        string answer = line[prefix.Length..];
+        if (line.AsSpan(start) is "ok")
+        {
+            return RunOutcome.Success;
+        }
+
+        string answer = line[start..];
         if (BeginsWith(answer, "ok"))
         {
             return new RunOutcome(null) { Output = answer.Length > 3 ? ByteText.ToBytes(answer[3..]) : null };
@@ -52,7 +60,22 @@ internal static class WorkerAnswer
     private static bool BeginsWith(string answer, string words) =>
         answer.StartsWith(words, StringComparison.Ordinal) && answer.AsSpan(words.Length) is [] or [' ', ..];
 
-    // With several lines in the pipe, one answer too many or too few would shift the verdicts of all later jobs.
+    /// <returns>The index behind the event's ID and a space; 0 if the line does not begin with them.</returns>
+    private static int SkipId(string line, SerfEvent serfEvent)
+    {
+        int space = line.IndexOf(' ', StringComparison.Ordinal);
+        if (space < 0 || serfEvent is not UserEvent userEvent)
+        {
+            return 0;
+        }
+
+        return EventId.TryParse(line.AsSpan(0, space), out EventId id) && id == userEvent.Id ? space + 1 : 0;
+    }
+
+    // With several lines in the pipe, one answer too many or too few would shift the verdicts of all later events.
+    private static bool NeedsId(HandlerInvocation invocation) =>
+        invocation is { Options.Prefetch: not null, Event: UserEvent };
+
     private static string PrefixOf(HandlerInvocation invocation) =>
-        invocation is { Options.Prefetch: not null, Event: UserEvent job } ? $"{job.Id} " : "";
+        NeedsId(invocation) ? $"{((UserEvent)invocation.Event).Id} " : "";
 }

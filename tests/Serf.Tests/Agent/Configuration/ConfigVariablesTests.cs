@@ -72,6 +72,7 @@ public sealed class ConfigVariablesTests
     [InlineData("EVENT_HANDLERS", "user:a=x\r\nquery=y\r\n", """{"event_handlers":["user:a=x","query=y"]}""")]
     [InlineData("EVENT_HANDLERS", "user=cd\nuser=b\nid", """{"event_handlers":["user=cd\nuser=b\nid"]}""")]
     [InlineData("EVENT_HANDLERS", "'/bin/a' 'b'", """{"event_handlers":["'/bin/a' 'b'"]}""")]
+    [InlineData("EVENT_WORKERS", "one:a,prefetch:8=x\nuser=y", """{"event_workers":["one:a,prefetch:8=x","user=y"]}""")]
     public void A_variable_means_what_a_file_does(string name, string value, string file)
     {
         ConfigWarnings warnings = new();
