@@ -58,6 +58,18 @@ public sealed class EventPrefetchTests : MixedTest
         Assert.Equal(failedCount, agent.Process.Output.Split("did not answer").Length - 1);
     }
 
+    [Fact]
+    public void Answers_count_if_the_program_exits_before_its_batch_fits_in_the_pipe()
+    {
+        string limit = Write("limit.json", """{"user_event_size_limit": 9000}""");
+        Agent agent = Life(hasStore: true, ",prefetch:32", $"-config-file={limit}");
+        string payloads = "a quit1 b quit2 c quit3 " + string.Join(' ', Enumerable.Repeat(new string('x', 8000), 10));
+        Backlog(agent, payloads);
+
+        AssertRan(agent, payloads);
+        Assert.DoesNotContain("did not answer", agent.Process.Output, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("error1 a error2 b c", "error1 a error2 b error1 error2 c")]
     [InlineData("a exit b c d", "a exit exit b c d")]

@@ -82,6 +82,7 @@ internal sealed class HandlerChecker(ExcuseTally excuses)
     {
         _owed.Remove((handler, number));
         _records.TryAdd((handler, number), new Record());
+        excuses.Count(NodeExcuses.Runs);
     }
 
     /// <summary>The process of a run has ended.</summary>

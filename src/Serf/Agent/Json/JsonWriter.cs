@@ -1,4 +1,5 @@
 using System;
+using System.Buffers;
 using System.Collections.Generic;
 using System.Globalization;
 using System.Runtime.CompilerServices;
@@ -20,9 +21,16 @@ internal sealed class JsonWriter(bool isIndented = false) : IDisposable
 {
     private const int NumberSizeMax = 32;
 
+    // Enough for an ID or a time, which each line for a persistent handler has.
+    private const int StackTextSizeMax = 64;
+
     // Each character is written as a backslash and the letter at the same index.
     private const string Escaped = "\"\\\n\r\t\b\f";
     private const string EscapeLetters = "\"\\nrtbf";
+
+    // Printable ASCII, without the quote and the backslash.
+    private static readonly SearchValues<byte> _unescaped = SearchValues.Create(
+        " !#$%&'()*+,-./0123456789:;<=>?@ABCDEFGHIJKLMNOPQRSTUVWXYZ[]^_`abcdefghijklmnopqrstuvwxyz{|}~"u8);
 
     private readonly ByteBuffer _bytes = new();
     private int _depth;
@@ -151,15 +159,33 @@ internal sealed class JsonWriter(bool isIndented = false) : IDisposable
 
     /// <summary>Null is JSON's null.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    public JsonWriter Text(string? value) =>
-        value is null ? Literal("null"u8)
-        : isIndented ? Literal(Encoding.UTF8.GetBytes(Quote(value)))
-        : Text(Encoding.UTF8.GetBytes(value));
+    public JsonWriter Text(string? value)
+    {
+        if (value is null)
+        {
+            return Literal("null"u8);
+        }
+
+        if (isIndented)
+        {
+            return Literal(Encoding.UTF8.GetBytes(Quote(value)));
+        }
+
+        Span<byte> ascii = stackalloc byte[StackTextSizeMax];
+        return Ascii.FromUtf16(value, ascii, out int size) == OperationStatus.Done
+            ? Text(ascii[..size])
+            : Text(Encoding.UTF8.GetBytes(value));
+    }
 
     /// <param name="value">UTF-8. Other bytes become U+FFFD, because JSON has no form for them.</param>
     [MethodImpl(MethodImplOptions.NoInlining)]
     public JsonWriter Text(ReadOnlySpan<byte> value)
     {
+        if (!isIndented && !value.ContainsAnyExcept(_unescaped))
+        {
+            return UnescapedText(value);
+        }
+
         if (isIndented || !Utf8.IsValid(value))
         {
             return Text(isIndented ? ByteText.FromBytes(value) : Encoding.UTF8.GetString(value));
@@ -259,6 +285,18 @@ internal sealed class JsonWriter(bool isIndented = false) : IDisposable
         index > 0 && char.IsHighSurrogate(text[index - 1]);
 
     private static byte DigitOf(int nibble) => "0123456789abcdef"u8[nibble];
+
+    private JsonWriter UnescapedText(ReadOnlySpan<byte> value)
+    {
+        Separate();
+        int size = 2 + value.Length;
+        Span<byte> token = _bytes.GetSpan(size)[..size];
+        token[0] = (byte)'"';
+        value.CopyTo(token[1..]);
+        token[^1] = (byte)'"';
+        _bytes.Advance(size);
+        return this;
+    }
 
     private void Separate()
     {
