@@ -1,5 +1,6 @@
 using System;
 using System.Linq;
+using System.Threading;
 using Serf.Blackbox.Harness;
 using Xunit;
 
@@ -156,7 +157,8 @@ public sealed class EventPrefetchTests : MixedTest
         Agent forger = Start("n1", $"-join={agent.Gossip}");
         Send(agent, "gate a");
         AwaitRun("gate");
-        agent.Run("event", "-coalesce=false", "-expires=1ms", "e", "expired");
+        agent.Run("event", "-coalesce=false", "-expires=1s", "e", "expired");
+        Thread.Sleep(TimeSpan.FromSeconds(1.5));
         Send(agent, "b");
         agent.Run("event", "-coalesce=false", $"-file={signers}", "e", "file");
         agent.Run("event", "-coalesce=false", $"-sign={PathOf("anna")}", "signed", "c");
