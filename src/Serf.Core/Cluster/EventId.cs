@@ -48,6 +48,9 @@ internal readonly record struct EventId(ulong Time, ulong Hash)
         return false;
     }
 
+    // Events that are close in time are used together, so they get close buckets, which the processor has cached.
+    public override int GetHashCode() => unchecked(Time.GetHashCode() + (byte)Hash);
+
     /// <returns><c>1842-8f1d0c5be2a94f07</c>.</returns>
     public override string ToString() => $"{Time}-{Hash:x16}";
 }

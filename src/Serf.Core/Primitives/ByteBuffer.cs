@@ -1,5 +1,6 @@
 using System;
 using System.Buffers;
+using System.Runtime.CompilerServices;
 
 namespace Serf.Primitives;
 
@@ -31,6 +32,7 @@ internal sealed class ByteBuffer : IDisposable
     /// At least <paramref name="size"/> writable bytes after what was written; claim them with
     /// <see cref="Advance"/>.
     /// </summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Span<byte> GetSpan(int size)
     {
         if (_bytes.Length - Length < size)
@@ -41,6 +43,7 @@ internal sealed class ByteBuffer : IDisposable
         return _bytes.AsSpan(Length);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Advance(int size)
     {
         Invariant.Holds(size >= 0 && size <= _bytes.Length - Length);

@@ -67,6 +67,11 @@ internal ref struct VarintReader(ReadOnlySpan<byte> source)
     public ulong Fixed(int size)
     {
         ReadOnlySpan<byte> bytes = Bytes((ulong)size);
+        if (bytes.Length == sizeof(ulong))
+        {
+            return BinaryPrimitives.ReadUInt64LittleEndian(bytes);
+        }
+
         ulong value = 0;
         for (int index = bytes.Length - 1; index >= 0; index--)
         {

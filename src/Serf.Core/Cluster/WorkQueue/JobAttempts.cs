@@ -195,7 +195,7 @@ internal sealed class JobAttempts(
                 continue;
             }
 
-            if (job.Event.Target?.Selects(peer.Member.Name, peer.Member.Tags) == false
+            if (job.Target?.Selects(peer.Member.Name, peer.Member.Tags) == false
                 || Unsigned.IsKeptFrom(peer, job))
             {
                 continue;
@@ -301,12 +301,12 @@ internal sealed class JobAttempts(
         updater.Merge(job, running, now);
         _unannounced.Add((job, job.State));
         NotifyWitness(job, new JobUpdate(job.Id, null, job.State));
-        UserEvent admitted = Node.Effects.Gate?.AdmitJob(job.Event, last.Retry, Node.WallTime) ?? job.Event;
+        UserEvent admitted = job.Admit(Node, last.Retry);
         return new HandlerInvocation(admitted, Node.Name, Node.Tags)
         {
             Attempt = last.RunCount + 1,
             Lease = new HeldLease(job, last.FailureCount) { Age = JobDoubt.AgeOf(job, now) },
-            Retry = Node.Effects.Gate?.IdentifyRetry(job.Event, last.Retry),
+            Retry = Node.Effects.Gate?.IdentifyRetry(admitted, last.Retry),
         };
     }
 

@@ -15,17 +15,18 @@ internal static class JobDoubt
 
     public static bool Exists(Job job, NodeContext node, Instant now)
     {
-        if (job.Event.Signature is null && job.ExpiresAt == long.MaxValue)
+        if (!job.IsSigned && job.ExpiresAt == long.MaxValue)
         {
             return false;
         }
 
         long wallTime = node.WallTime;
-        Validity validity = Validity.Always.EndingBy(job.ExpiresAt, job.Event.SentAt);
-        TimeSpan lifetime = TimeSpan.FromSeconds(job.Event.Origin.Lifetime);
-        if (job.Event.Signature is { } signature && node.Effects.Gate?.Signers.Of(job.Event.Name) is not null)
+        UserEvent userEvent = job.Event;
+        Validity validity = Validity.Always.EndingBy(job.ExpiresAt, userEvent.SentAt);
+        TimeSpan lifetime = job.Lifetime;
+        if (userEvent.Signature is { } signature && node.Effects.Gate?.Signers.Of(job.Queue.Name) is not null)
         {
-            validity = Validity.OfJob(job.Event, job.State.Retry.Signature);
+            validity = Validity.OfJob(userEvent, job.State.Retry.Signature);
             lifetime = TimeSpan.FromMilliseconds(validity.Until - signature.SignedAt);
         }
 

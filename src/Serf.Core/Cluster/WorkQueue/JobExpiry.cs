@@ -39,7 +39,7 @@ internal sealed class JobExpiry(
             }
 
             // This node's wall clock may be ahead.
-            bool isOld = job.CameAt + TimeSpan.FromSeconds(job.Event.Origin.Lifetime) <= now;
+            bool isOld = job.CameAt + job.Lifetime <= now;
             bool isWaiting = peers.PhaseOf(job) == JobPhase.Waiting && grantor.HolderOf(job.Id, now) is null;
             bool mayEnd = !job.Queue.IsDeclared || job.CameAt >= takesFrom;
             if (isOld && isWaiting && mayEnd && !JobDoubt.Exists(job, Node, now))

@@ -248,11 +248,9 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, Unhandl
         else if (JobClassifier.CanBeJob(userEvent) // Releases before 1.18 record a command like any other event.
             && !table.Completions.Contains(id) && table.QueueOf(userEvent.Name) is { } queue)
         {
-            table.Link(new Job(id, userEvent, queue)
+            table.Link(new Job(userEvent, queue, new JobArrival(record.AcceptedAt, Instant.LongAgo, Instant.LongAgo))
             {
                 State = record.State,
-                AcceptedAt = record.AcceptedAt,
-                CameAt = Instant.LongAgo,
                 NeedsClaim = record.State.Turn > 0,
                 AskAt = Instant.LongAgo,
             });

@@ -24,12 +24,12 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
     /// <returns>Null if the job waits only for a free worker, or for its next attempt.</returns>
     public string? OfWaiting(Job job)
     {
-        if (job.Event.Target is { } target && !IsWorker(job) && OtherWorkers(job).Count == 0)
+        if (job.Target is { } target && !IsWorker(job) && OtherWorkers(job).Count == 0)
         {
             return $"no worker matches {target}";
         }
 
-        if (job.Event.Signature is null && (IsWorker(job) || OtherWorkers(job).Count > 0) && NeedsSignature(job))
+        if (!job.IsSigned && (IsWorker(job) || OtherWorkers(job).Count > 0) && NeedsSignature(job))
         {
             return "no live worker takes it without a signature; see 'serf init -allow-unsigned'";
         }
@@ -67,7 +67,7 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
 
         // A worker that has joined since the first use would not see the replay. Without an event store, a node also
         // takes the jobs from before its restart for replays.
-        string? own = node.Effects.Gate?.AdmitJob(job.Event, retry, node.WallTime).Admission?.Rejection;
+        string? own = job.Admit(node, retry).Admission?.Rejection;
         if (own == SignatureGate.Replayed && table.Journal is not null)
         {
             return CannotRun(job, own);
@@ -85,7 +85,7 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
         List<string?> refusals = OtherWorkers(job).ConvertAll(worker => RefusalBy(worker, job, retry.Signature));
         if (IsWorker(job))
         {
-            own ??= OwnSigners.RejectionOfKey(job.Event.Name, job.Event.Signature);
+            own ??= OwnSigners.RejectionOfKey(job.Queue.Name, job.Event.Signature);
             refusals.Add(own is null ? null : CannotRun(job, own));
         }
 
@@ -110,7 +110,7 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
         }
 
         Signers? signers = OwnSigners.KnownOf(worker.Signers);
-        if ((signers?.RejectionOfKey(job.Event.Name, retry) ?? WrongClock.Of(retry, [node.WallTime])) is { } ofRetry)
+        if ((signers?.RejectionOfKey(job.Queue.Name, retry) ?? WrongClock.Of(retry, [node.WallTime])) is { } ofRetry)
         {
             return FailureText.Refusal(ofRetry);
         }
@@ -120,7 +120,7 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
             return CannotRun(job, FailureText.Unsigned);
         }
 
-        if (signers?.RejectionOfKey(job.Event.Name, signature) is { } ofJob)
+        if (signers?.RejectionOfKey(job.Queue.Name, signature) is { } ofJob)
         {
             return CannotRun(job, ofJob);
         }
@@ -134,7 +134,7 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
     private bool NeedsSignature(Job job)
     {
         List<ClusterMember> others = OtherWorkers(job);
-        if ((IsWorker(job) || others.Count == 0) && OwnSigners.Of(job.Event.Name) is null)
+        if ((IsWorker(job) || others.Count == 0) && OwnSigners.Of(job.Queue.Name) is null)
         {
             return false;
         }
@@ -143,12 +143,12 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
     }
 
     private bool NeedsSignature(ClusterMember worker, Job job) =>
-        OwnSigners.IsProtectedOn(worker.Signers, job.Event.Name);
+        OwnSigners.IsProtectedOn(worker.Signers, job.Queue.Name);
 
     private bool IsWorker(Job job) =>
-        job.Queue.HasOwnHandler && job.Event.Target?.Selects(node.Name, node.Tags) != false;
+        job.Queue.HasOwnHandler && job.Target?.Selects(node.Name, node.Tags) != false;
 
     private List<ClusterMember> OtherWorkers(Job job) => registry.WorkersOf(job.Queue.Name)
         .ConvertAll(static peer => peer.Member)
-        .FindAll(member => job.Event.Target?.Selects(member.Name, member.Tags) != false);
+        .FindAll(member => job.Target?.Selects(member.Name, member.Tags) != false);
 }

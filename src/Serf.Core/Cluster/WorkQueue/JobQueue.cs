@@ -50,18 +50,20 @@ internal sealed class JobQueue(ByteString name)
     public LogLevel? UnmarkedLogLevel { get; set; }
 
     /// <summary>The waiting and running jobs, oldest first.</summary>
-    public SortedSet<Job> Open { get; } = new(Job.ById);
+    public JobSet Open { get; } = [];
 
     /// <summary>The name is no queue, and no handler of this node is about to make it one.</summary>
     public bool IsUnhandled => !IsDeclared && !HasOwnHandler;
 
-    public SortedSet<Job> Failed { get; } = new(Job.ById);
+    public JobSet Failed { get; } = [];
 
     /// <summary>The open jobs whose phase is <see cref="JobPhase.Running"/>.</summary>
-    public SortedSet<Job> Running { get; } = new(Job.ById);
+    public JobSet Running { get; } = [];
 
     /// <summary>The sum of <see cref="Job.Size"/>.</summary>
     public long Size { get; set; }
+
+    public EventPages Pages => field ??= new(this);
 
     public WorkerBackoff Backoff { get; } = new();
 
@@ -76,14 +78,8 @@ internal sealed class JobQueue(ByteString name)
         Job oldest = Open.Min!;
         ulong span = Open.Max!.Id.Time - oldest.Id.Time;
         ulong time = oldest.Id.Time + Math.Min((ulong)(span * fraction), span);
-        return Open.GetViewBetween(oldest, new Job(new(time, ulong.MaxValue), oldest.Event, this)).Reverse();
+        return Open.BackwardsFrom(time);
     }
-
-    /// <summary>The open jobs in a range of Lamport times, oldest first.</summary>
-    /// <param name="last">Inclusive, and not below the first.</param>
-    public SortedSet<Job> OpenBetween(ulong first, ulong last) => Open.Min is { } any
-        ? Open.GetViewBetween(new(new(first, 0), any.Event, this), new(new(last, ulong.MaxValue), any.Event, this))
-        : Open;
 
     /// <summary>Writes the journal records of the properties.</summary>
     public void Write(ByteBuffer output)
@@ -122,13 +118,8 @@ internal sealed class JobQueue(ByteString name)
     /// <param name="last">The last time, inclusive.</param>
     public void Collect(ulong first, ulong last, List<Job> jobs)
     {
-        if ((Open.Min ?? Failed.Min) is { } any)
-        {
-            Job lower = new(new EventId(first, 0), any.Event, this);
-            Job upper = new(new EventId(last, ulong.MaxValue), any.Event, this);
-            jobs.AddRange(Open.GetViewBetween(lower, upper));
-            jobs.AddRange(Failed.GetViewBetween(lower, upper));
-        }
+        jobs.AddRange(Open.Between(first, last));
+        jobs.AddRange(Failed.Between(first, last));
     }
 }
 

@@ -24,7 +24,7 @@ internal enum JobRecordKind : byte
 }
 
 /// <summary>A job as it is written. It never changes, so other threads may use it.</summary>
-/// <param name="AcceptedAt">See <see cref="Job.AcceptedAt"/>.</param>
+/// <param name="AcceptedAt">See <see cref="JobArrival.AcceptedAt"/>.</param>
 internal readonly record struct JobRecord(UserEvent Event, long AcceptedAt, JobState State)
 {
     private const byte Coalesces = 1;
@@ -53,7 +53,7 @@ internal readonly record struct JobRecord(UserEvent Event, long AcceptedAt, JobS
         }
 
         byte[]? payload = (flags & HasPayload) != 0 ? parts.Rest.ToArray() : null;
-        UserEvent userEvent = new(time, name, payload, (flags & Coalesces) != 0)
+        UserEvent userEvent = new(time, name, payload, (flags & Coalesces) != 0, before)
         {
             Origin = origin,
             Sender = sender,

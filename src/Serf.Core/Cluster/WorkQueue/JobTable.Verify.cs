@@ -8,8 +8,8 @@ namespace Serf.Cluster.WorkQueue;
 // The invariants of the table (docs/protocol/queue.md#invariants).
 internal sealed partial class JobTable
 {
-    /// <summary>In no order.</summary>
-    public IEnumerable<Job> Jobs => _jobs.Values;
+    /// <summary>Oldest first.</summary>
+    public IEnumerable<Job> Jobs => _jobs;
 
     /// <summary>Recomputes the indexes, sizes and sums from the jobs. Changes nothing.</summary>
     public void Verify()
@@ -63,8 +63,9 @@ internal sealed partial class JobTable
 
     private void VerifyJob(Job job, JobQueue queue, Totals totals)
     {
-        Invariant.Holds(_jobs.GetValueOrDefault(job.Id) == job && job.Queue == queue, "each job is in its queue");
-        Invariant.Holds(job.Id == job.Event.Id);
+        Invariant.Holds(_jobs.Contains(job) && job.Queue == queue, "each job is in its queue");
+        UserEvent userEvent = job.Event;
+        Invariant.Holds(job.Id == EventId.Of(job.Id.Time, userEvent.WireName.Span, userEvent.Payload));
 
         // A tombstone has only a part of the hash, so it may be that of another ID. A completion alone may be that
         // of an early event that had this ID, or may have outlasted its tombstone.

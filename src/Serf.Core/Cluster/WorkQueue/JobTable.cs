@@ -14,7 +14,7 @@ namespace Serf.Cluster.WorkQueue;
 /// <param name="room">The bytes of jobs beyond which senders are refused.</param>
 internal sealed partial class JobTable(long room)
 {
-    private readonly Dictionary<EventId, Job> _jobs = [];
+    private readonly JobSet _jobs = [];
     private readonly Dictionary<ByteString, JobQueue> _byName = new(ByteString.Comparer);
 
     /// <summary>Null without an event store, and while the journal is being read.</summary>
@@ -75,7 +75,7 @@ internal sealed partial class JobTable(long room)
         .Select(static job => job.Event)
         .Concat(queue.Waiting?.Copies.Select(static copy => copy.Event) ?? []));
 
-    public Job? Find(EventId id) => _jobs.GetValueOrDefault(id);
+    public Job? Find(EventId id) => _jobs.Find(id);
 
     public JobQueue? Find(ByteString name) => _byName.GetValueOrDefault(name);
 
@@ -116,7 +116,7 @@ internal sealed partial class JobTable(long room)
     }
 
     /// <returns>False if the table is full. Other nodes may have a larger one.</returns>
-    public bool TryAdd(Job job)
+    public bool TryAdd(Job job, UserEvent userEvent)
     {
         if (JobSize >= 2 * room)
         {
@@ -124,7 +124,7 @@ internal sealed partial class JobTable(long room)
         }
 
         Link(job);
-        Journal?.Write(job);
+        Journal?.Write(job, userEvent);
         return true;
     }
 
@@ -135,6 +135,10 @@ internal sealed partial class JobTable(long room)
         job.State = state;
         Count(job, isAdded: true, moves);
         Journal?.WriteState(job);
+        if (state.Phase == JobPhase.Failed)
+        {
+            job.LeavePage();
+        }
     }
 
     /// <summary>Records a final completion.</summary>
@@ -185,7 +189,6 @@ internal sealed partial class JobTable(long room)
         if (Find(stored) is { } job)
         {
             Unlink(job);
-            job.Id = sent;
             job.Event = job.Event.At(time);
             job.Round = null;
             if (Find(sent) is null && !Completions.Contains(sent))
@@ -238,16 +241,21 @@ internal sealed partial class JobTable(long room)
     /// <summary>Adds a job that this node has accepted before, even if its room has shrunk since.</summary>
     public void Link(Job job)
     {
-        _jobs.Add(job.Id, job);
+        bool isNew = _jobs.Add(job);
+        Invariant.Holds(isNew, "each job has its own ID");
         Count(job, isAdded: true, moves: true);
     }
 
     /// <summary>Removes a job without a tombstone.</summary>
     public void Unlink(Job job)
     {
-        _jobs.Remove(job.Id, out Job? linked);
-        Invariant.Holds(linked == job, "only a job of the table leaves it");
+        bool wasLinked = _jobs.Remove(job);
+        Invariant.Holds(wasLinked, "only a job of the table leaves it");
         Count(job, isAdded: false, moves: true);
+        if (job.Queue.Open.Count == 0)
+        {
+            job.Queue.Pages.Close();
+        }
     }
 
     /// <param name="moves">The job also enters or leaves its sorted set.</param>
@@ -272,7 +280,7 @@ internal sealed partial class JobTable(long room)
 
         if (moves && job is { ExpiresAt: < long.MaxValue, State.Phase: not JobPhase.Failed })
         {
-            Place(Expiring, job, isAdded);
+            _ = isAdded ? Expiring.Add(job) : Expiring.Remove(job);
         }
 
         if (job.State.Phase == JobPhase.Running)
@@ -281,7 +289,7 @@ internal sealed partial class JobTable(long room)
         }
     }
 
-    private static void Place(SortedSet<Job> set, Job job, bool isAdded)
+    private static void Place(JobSet set, Job job, bool isAdded)
     {
         if (isAdded)
         {

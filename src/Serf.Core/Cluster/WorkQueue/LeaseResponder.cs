@@ -121,7 +121,7 @@ internal sealed class LeaseResponder(
         }
 
         int lookCount = 0;
-        foreach (Job job in queue.OpenBetween(last.Time + 1, request.Until))
+        foreach (Job job in queue.Open.Between(last.Time + 1, request.Until))
         {
             if (TryChoose(job, requester, now))
             {
@@ -150,7 +150,7 @@ internal sealed class LeaseResponder(
             return false;
         }
 
-        if (job.Event.Target?.Selects(requester.Member.Name, requester.Member.Tags) == false)
+        if (job.Target?.Selects(requester.Member.Name, requester.Member.Tags) == false)
         {
             return false;
         }

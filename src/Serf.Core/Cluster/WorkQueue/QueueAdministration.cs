@@ -109,7 +109,7 @@ internal sealed class QueueAdministration(
         all.Sort(static (left, right) => EventId.Compare(left.Id, right.Id));
         return all[..Math.Min(all.Count, countMax)];
 
-        void Collect(SortedSet<Job> set)
+        void Collect(JobSet set)
         {
             int start = jobs.Count;
             foreach (Job job in set)

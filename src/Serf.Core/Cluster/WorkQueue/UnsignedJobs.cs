@@ -12,7 +12,7 @@ internal sealed class UnsignedJobs(NodeContext node, QueuePeers peers)
 
     public bool IsKeptFrom(QueuePeer worker, Job job)
     {
-        if (job.Event.Signature is not null || !Refuses(worker, job))
+        if (job.IsSigned || !Refuses(worker, job))
         {
             return false;
         }
@@ -33,13 +33,13 @@ internal sealed class UnsignedJobs(NodeContext node, QueuePeers peers)
             }
 
             Signers? signers = other == peers.Self ? OwnSigners : OwnSigners.KnownOf(other.Member.Signers);
-            isOpened |= signers?.EntryThatOpens(job.Event.Name) is not null;
+            isOpened |= signers?.EntryThatOpens(job.Queue.Name) is not null;
         }
 
         return isOpened;
     }
 
     private bool Refuses(QueuePeer worker, Job job) => worker == peers.Self
-        ? OwnSigners.Of(job.Event.Name) is not null
-        : OwnSigners.IsProtectedOn(worker.Member.Signers, job.Event.Name);
+        ? OwnSigners.Of(job.Queue.Name) is not null
+        : OwnSigners.IsProtectedOn(worker.Member.Signers, job.Queue.Name);
 }

@@ -108,8 +108,8 @@ public sealed class JobInvariantTests
         {
             Origin = new EventOrigin(Sender: 7, SentAt: 1000, PreviousTime: 0, Lifetime: 60),
         };
-        Job job = new(userEvent.Id, userEvent, _queue);
-        Assert.True(_table.TryAdd(job));
+        Job job = new(userEvent, _queue, arrival: default);
+        Assert.True(_table.TryAdd(job, userEvent));
         return job;
     }
 

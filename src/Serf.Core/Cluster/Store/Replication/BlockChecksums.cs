@@ -37,6 +37,17 @@ internal sealed class BlockChecksums
     /// <summary>The index of the first block that is not before <paramref name="block"/>.</summary>
     public int IndexFrom(ulong block)
     {
+        // A backlog of jobs changes at its beginning.
+        if (Count == 0 || block <= _sums[0].Block)
+        {
+            return 0;
+        }
+
+        if (block == _sums[^1].Block)
+        {
+            return Count - 1;
+        }
+
         int index = _sums.BinarySearch((block, 0));
         return index < 0 ? ~index : index;
     }
@@ -49,7 +60,7 @@ internal sealed class BlockChecksums
     {
         Changes?.Add(block, amount);
         Total = unchecked(Total + amount);
-        int index = Count > 0 && _sums[^1].Block == block ? Count - 1 : IndexFrom(block);
+        int index = IndexFrom(block);
         if (index == Count || _sums[index].Block != block)
         {
             _sums.Insert(index, (block, 0));
