@@ -98,7 +98,7 @@ internal interface ISerfEffects
 
     /// <summary>The node has learned that a job has ended, here or elsewhere. The event store has the
     /// entry already.</summary>
-    void JobEnded(HistoryEntry done)
+    void JobEnded(JobCompletion completion, bool isAgain)
     {
     }
 

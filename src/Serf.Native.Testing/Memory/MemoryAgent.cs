@@ -137,7 +137,8 @@ internal sealed class MemoryAgent : IMemoryProcess, ISerfEffects, IKeptHost
     {
     }
 
-    void ISerfEffects.JobEnded(HistoryEntry done) => _handlers.Link.Results.OnJobEnded(done.Id);
+    void ISerfEffects.JobEnded(JobCompletion completion, bool isAgain) =>
+        _handlers.Link.Results.OnJobEnded(completion.Id);
 
     void ISerfEffects.MemberChanged(SerfEventKind kind, MemberInfo member) => _joins.OnMemberChanged(kind);
 

@@ -56,7 +56,8 @@ internal sealed partial class SimHost
 
     void ISerfEffects.Refused(UserEvent command) => _agent?.OnRefused(command);
 
-    void ISerfEffects.JobEnded(HistoryEntry done) => _agent?.OnJobEnded(done);
+    void ISerfEffects.JobEnded(JobCompletion completion, bool isAgain) =>
+        _agent?.OnJobEnded(HistoryEntry.Of(completion, isAgain));
 
     private (EventStore Store, IStoreRunner Runner)? OpenStore()
     {

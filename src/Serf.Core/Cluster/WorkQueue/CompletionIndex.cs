@@ -124,9 +124,14 @@ internal sealed class CompletionIndex(long countMax)
     }
 
     /// <returns>False if the completion is known.</returns>
-    public bool Remember(JobCompletion completion)
+    public bool Remember(JobCompletion completion) => Remember(completion, out _);
+
+    /// <inheritdoc cref="Remember(JobCompletion)"/>
+    /// <param name="hadSucceeded">A success of the job was known before.</param>
+    public bool Remember(JobCompletion completion, out bool hadSucceeded)
     {
         JobCompletion[] known = CompletionsOf(completion.Id);
+        hadSucceeded = Array.Exists(known, static earlier => earlier.Outcome == JobOutcome.Ok);
         if (Array.IndexOf(known, completion) >= 0)
         {
             return false;

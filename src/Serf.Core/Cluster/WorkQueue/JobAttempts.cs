@@ -315,11 +315,15 @@ internal sealed class JobAttempts(
     private void NotifyWitness(Job job, JobUpdate update)
     {
         _unsentToWitness.Add(update);
-        if (_unsentToWitness.Count > 1)
+        if (_unsentToWitness.Count == 1)
         {
-            return;
+            SendToWitnessLater(job);
         }
+    }
 
+    // A method of its own, so that further updates allocate no closure.
+    private void SendToWitnessLater(Job job)
+    {
         Node.Later(now =>
         {
             QueuePeer? witness = peers.Find(job.Sender) is { IsAlive: true } sender && sender.Hash != Self

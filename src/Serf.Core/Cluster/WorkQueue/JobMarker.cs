@@ -125,7 +125,7 @@ internal sealed class JobMarker(
     /// <summary>A job has run on this node.</summary>
     public void OnRun(Job job)
     {
-        if (!job.IsSigned && !SenderMark.IsIn(job.Event.WireName.Span))
+        if (!job.IsSigned && !SenderMark.IsIn(job.Packed.WireName))
         {
             ReportUnmarked(job.Queue);
         }

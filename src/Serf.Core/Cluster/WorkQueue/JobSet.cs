@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Collections.Generic;
+using System.Runtime.CompilerServices;
 
 namespace Serf.Cluster.WorkQueue;
 
@@ -106,7 +107,9 @@ internal sealed class JobSet : IReadOnlyCollection<Job>
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
-    private static bool IsBefore(Job job, EventId id) => EventId.Compare(job.Id, id) < 0;
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static bool IsBefore(Job job, EventId id) =>
+        job.Id.Time < id.Time || (job.Id.Time == id.Time && job.Id.Hash < id.Hash);
 
     private static int IndexIn(List<Job> jobs, EventId id)
     {

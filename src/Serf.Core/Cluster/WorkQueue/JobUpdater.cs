@@ -226,9 +226,7 @@ internal sealed class JobUpdater(
 
     private bool Record(JobCompletion completion)
     {
-        bool isAgain = completion.IsRun && Array.Exists(
-            table.Completions.CompletionsOf(completion.Id), static earlier => earlier.Outcome == JobOutcome.Ok);
-        if (!table.Completions.Remember(completion))
+        if (!table.Completions.Remember(completion, out bool hadSucceeded))
         {
             return false;
         }
@@ -238,8 +236,9 @@ internal sealed class JobUpdater(
             table.Journal?.Write(completion);
         }
 
+        bool isAgain = completion.IsRun && hadSucceeded;
         WriteToStore(completion, isAgain);
-        node.Effects.JobEnded(HistoryEntry.Of(completion, isAgain));
+        node.Effects.JobEnded(completion, isAgain);
         return true;
     }
 }

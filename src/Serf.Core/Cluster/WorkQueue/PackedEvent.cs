@@ -26,6 +26,16 @@ internal readonly record struct PackedEvent(EventId Id, EventPage Page, int Offs
         }
     }
 
+    public ReadOnlySpan<byte> WireName
+    {
+        get
+        {
+            VarintReader parts = new(Page.From(Offset));
+            _ = ReadArrival(ref parts);
+            return parts.Text() is { IsEmpty: false } own ? own : Page.Template.WireName.Span;
+        }
+    }
+
     /// <summary>Numbers that are close to each other are written as their exclusive or, which is short.</summary>
     public static void Write(UserEvent userEvent, JobArrival arrival, UserEvent template, ByteBuffer output)
     {

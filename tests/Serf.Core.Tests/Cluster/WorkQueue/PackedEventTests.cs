@@ -5,6 +5,7 @@ using Serf.Cluster;
 using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.WorkQueue;
@@ -82,5 +83,5 @@ public sealed class PackedEventTests
     private static ByteString Signed(int number) =>
         Signature.Read([.. Enumerable.Repeat((byte)number, Signature.Size)])!.AddTo(_name);
 
-    private static ByteString Targeted(string node) => new EventTarget([ByteString.FromText(node)], []).AddTo(_name);
+    private static ByteString Targeted(string node) => new EventTarget([ByteString.FromText(node)], Tags.Empty).AddTo(_name);
 }

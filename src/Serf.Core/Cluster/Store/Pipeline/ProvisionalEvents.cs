@@ -69,11 +69,7 @@ internal sealed class ProvisionalEvents(
         if (until > 0)
         {
             _waitingCalls = [];
-            writer.Follow((_, _) => writer.Run((store, _) =>
-            {
-                List<UserEvent> found = store.FindUncopied(sender, until, CopyCountMax, out bool isCut);
-                return at => HandleFound(found, isCut, at);
-            }));
+            FindUncopied(until);
         }
     }
 
@@ -106,6 +102,13 @@ internal sealed class ProvisionalEvents(
             Invariant.Holds(DueAt != Instant.Never, "the copies will be sent");
         }
     }
+
+    // A method of its own, so that other events allocate no closure.
+    private void FindUncopied(ulong until) => writer.Follow((_, _) => writer.Run((store, _) =>
+    {
+        List<UserEvent> found = store.FindUncopied(sender, until, CopyCountMax, out bool isCut);
+        return at => HandleFound(found, isCut, at);
+    }));
 
     private void HandleFound(List<UserEvent> found, bool isCut, Instant now)
     {
