@@ -252,6 +252,9 @@ internal sealed partial class EventStore
         StoreSegment open = _segments[index];
         List<EventId> ids = new(open.Count);
         _output.Clear();
+
+        // A buffer that doubles would take several times the size of the file.
+        _ = _output.GetSpan((int)Math.Min(open.Size, _options.FileSize));
         StoreSegment? packed = SegmentPacker.Pack(open, chunk => ReadChunk(open, chunk, ids), _output);
         if (packed is null || ids.Count != open.Count)
         {

@@ -22,7 +22,6 @@ internal sealed class Job
             ? left.ExpiresAt.CompareTo(right.ExpiresAt)
             : ById.Compare(left, right));
 
-    private volatile bool _hasEnded;
     private PackedEvent _packed;
     private Details? _details;
 
@@ -37,11 +36,11 @@ internal sealed class Job
         KeepAdmissionOf(userEvent);
     }
 
-    /// <summary>It has left the table. Any thread may read this.</summary>
+    /// <summary>It has left the table. Any thread may read this of a job that was held.</summary>
     public bool HasEnded
     {
-        get => _hasEnded;
-        set => _hasEnded = value;
+        get => _details is { HasEnded: true };
+        set => _details?.HasEnded = value;
     }
 
     /// <summary>As other nodes know it.</summary>
@@ -127,7 +126,11 @@ internal sealed class Job
     }
 
     /// <summary>Its sender does not give it out: it must be claimed from all members.</summary>
-    public bool NeedsClaim { get; set; }
+    public bool NeedsClaim
+    {
+        get => _details is { NeedsClaim: true };
+        set => DetailsFor(value)?.NeedsClaim = value;
+    }
 
     /// <summary>A member that has the job, or knows who has. It is asked first.</summary>
     public QueuePeer? Witness
@@ -137,10 +140,18 @@ internal sealed class Job
     }
 
     /// <summary>No request is sent for it before this time.</summary>
-    public Instant AskAt { get; set; }
+    public Instant AskAt
+    {
+        get => _details?.AskAt ?? AddedAt;
+        set => DetailsFor(isNeeded: true)!.AskAt = value;
+    }
 
     /// <summary>It is postponed only because this node waits for a notification from its sender.</summary>
-    public bool AwaitsNotification { get; set; }
+    public bool AwaitsNotification
+    {
+        get => _details is { AwaitsNotification: true };
+        set => DetailsFor(value)?.AwaitsNotification = value;
+    }
 
     /// <inheritdoc cref="SignatureGate.AdmitJob"/>
     public UserEvent Admit(NodeContext node, RetryRequest retry)
@@ -164,6 +175,20 @@ internal sealed class Job
     /// <summary>What most waiting jobs lack.</summary>
     private sealed class Details
     {
+        private volatile bool _hasEnded;
+
+        public bool HasEnded
+        {
+            get => _hasEnded;
+            set => _hasEnded = value;
+        }
+
+        public bool NeedsClaim { get; set; }
+
+        public bool AwaitsNotification { get; set; }
+
+        public Instant? AskAt { get; set; }
+
         public long ExpiresAt { get; init; } = long.MaxValue;
 
         public JobState? State { get; set; }

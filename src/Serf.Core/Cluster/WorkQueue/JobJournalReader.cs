@@ -252,7 +252,6 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, Unhandl
             {
                 State = record.State,
                 NeedsClaim = record.State.Turn > 0,
-                AskAt = Instant.LongAgo,
             });
         }
     }
