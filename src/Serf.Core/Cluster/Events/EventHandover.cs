@@ -110,6 +110,12 @@ internal sealed class EventHandover(
             Write(_unconfirmed[count++], content);
         }
 
+        // The buffer has none of the remaining events, and a batch cannot be empty.
+        if (content.Length == 0)
+        {
+            return false;
+        }
+
         using ByteBuffer request = new();
         EventBatch.Write(content.Written, request);
         return gossip.Peers.Call(member, request.Written, now, (outcome, at) =>
