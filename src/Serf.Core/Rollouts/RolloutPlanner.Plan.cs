@@ -155,6 +155,11 @@ internal sealed partial class RolloutPlanner
         {
             _reporter.Hint($"some batches have fewer than {_rule.Size} nodes: their names must fit into one message");
         }
+
+        if (_options is { Target.IsDeploy: true, IsRollback: false, Pause.Ticks: > 0 } && Preview().Count == 1)
+        {
+            _reporter.Hint("-pause has no effect: this deploy has only one batch, and no pause follows the last");
+        }
     }
 
     private void CheckHandlers(List<RpcMember> members)

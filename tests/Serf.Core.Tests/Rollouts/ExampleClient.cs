@@ -44,6 +44,10 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
 
     void IProgressReporter.Hint(string text)
     {
+        if (text.StartsWith("-pause has no effect", StringComparison.Ordinal))
+        {
+            fleet.Output.Add("warn of the pause");
+        }
     }
 
     void IRolloutReporter.Missing(List<string> nodes, bool hasRemedy)
