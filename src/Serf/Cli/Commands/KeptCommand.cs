@@ -14,6 +14,7 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Turns;
 using Serf.Primitives.Text;
 using Serf.Rollouts;
+using Serf.Rollouts.Verdicts;
 
 namespace Serf.Cli.Commands;
 

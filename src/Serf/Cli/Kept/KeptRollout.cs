@@ -18,6 +18,7 @@ using Serf.Linux.Runtime;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rollouts;
+using Serf.Rollouts.Verdicts;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Kept;
@@ -133,23 +134,16 @@ internal sealed class KeptRollout : IProgressReporter
     /// <param name="refusal">See <see cref="RolloutFacts.Refusal"/>.</param>
     public void Conclude(RolloutEnd end, Rollout? rollout, NextCommands next, string refusal = "")
     {
-        if (Planner.HasKept)
-        {
-            end = Planner.HasSucceeded ? RolloutEnd.Kept : RolloutEnd.KeptWithoutSick;
-        }
-        else if (Planner.HasKeptEarly && end == RolloutEnd.Stopped && rollout is { Failures: [_, ..] })
-        {
-            end = RolloutEnd.KeptWithoutSick;
-        }
-        else if (Planner.MayHaveKept)
-        {
-            end = RolloutEnd.MayBeKept;
-        }
-
         _context.Screen?.Wait("");
         VerdictPrinter printer = Verdicts ?? new(_context);
-        RolloutFacts facts = FactsOf(end, rollout) with { Refusal = refusal };
-        printer.Take(new(facts, next, _context.Screen is null ? null : Terminal.Size.Columns));
+        RolloutFacts facts = RolloutFacts.Of(end, Planner, rollout is { HasBegun: true } ? rollout.Planner : null) with
+        {
+            Explanation = rollout?.Explanation,
+            Refusal = refusal,
+            Elapsed = GoDuration.ToText(TimeSpan.FromMilliseconds((Environment.TickCount64 - _start) / 100 * 100)),
+        };
+        int? width = _context.Screen is null ? null : Terminal.Size.Columns;
+        printer.Take(new(facts, next, width) { WithOutput = FailureCause.WithOutput });
         if (Verdicts is null)
         {
             printer.Print();
@@ -345,22 +339,6 @@ internal sealed class KeptRollout : IProgressReporter
         {
             // The verdict then says what was last known.
         }
-    }
-
-    private RolloutFacts FactsOf(RolloutEnd end, Rollout? rollout)
-    {
-        RolloutFacts facts = new(end, Planner.Version, Status, Planner.After);
-        return rollout is not { HasBegun: true } ? facts : facts with
-        {
-            Succeeded = rollout.Planner.Succeeded,
-            Failures = rollout.Failures,
-            UnbegunCount = rollout.Planner.UnbegunCount,
-            Down = Planner.Down,
-            Stop = rollout.Planner.Stop?.Reason,
-            Explanation = rollout.Explanation,
-            Migration = rollout.Planner.Before,
-            Elapsed = GoDuration.ToText(TimeSpan.FromMilliseconds((Environment.TickCount64 - _start) / 100 * 100)),
-        };
     }
 
     private void Print(string text) => _context.Error.Write(VisibleText.Of(text) + "\n");

@@ -1,5 +1,6 @@
 using System.Collections.Generic;
 using Serf.Primitives.Text;
+using Serf.Rollouts.Verdicts;
 
 namespace Serf.Cli.Kept;
 

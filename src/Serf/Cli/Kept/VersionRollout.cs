@@ -8,6 +8,7 @@ using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Rollouts;
+using Serf.Rollouts.Verdicts;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Kept;

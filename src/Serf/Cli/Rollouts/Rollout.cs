@@ -13,6 +13,7 @@ using Serf.Linux.Runtime;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rollouts;
+using Serf.Rollouts.Verdicts;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 
@@ -62,13 +63,11 @@ internal sealed class Rollout(
     /// <summary>Why it has failed; null if the results of the nodes say enough.</summary>
     public string? Explanation { get; private set; }
 
-    public List<ServerFailure> Failures => Outcome
-        .Nodes(static outcome => outcome is not (NodeOutcome.Succeeded or NodeOutcome.Excused))
-        .ConvertAll(node => ServerFailure.Of(_planner.ProgressOf(node), Outcome.Of(node) != NodeOutcome.Failed));
-
     public RolloutPlanner Planner => _planner;
 
     private static MembersFilteredRequest AllMembers => new(Tags.Empty, default, default, Release: true, Unseen: true);
+
+    private List<ServerFailure> Failures => ServerFailure.AllOf(_planner);
 
     private EventOutcome Outcome => _planner.Outcome;
 

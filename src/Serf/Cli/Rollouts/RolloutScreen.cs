@@ -11,6 +11,7 @@ using Serf.Linux.Runtime;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rollouts;
+using Serf.Rollouts.Verdicts;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Rollouts;
@@ -86,7 +87,7 @@ internal sealed class RolloutScreen(CliContext context, LiveLine live)
         (string word, Colour colour, string detail) = report switch
         {
             { IsSuccess: true } => ("ok", Colour.Good, Seconds(MonotonicClock.Now - row.BegunAt)),
-            { State: RunState.Ended } => ("failed", Colour.Bad, ServerFailure.CauseOf([report])),
+            { State: RunState.Ended } => ("failed", Colour.Bad, FailureCause.Of([report])),
             _ => ("unknown", Colour.Warning, status ?? HeldNode.FailureOf(report)),
         };
         if (!report.IsCounted || row.Result == word)

@@ -1,13 +1,18 @@
 using System.Collections.Generic;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
+using Serf.Rollouts.Verdicts;
 
 namespace Serf.Cli.Run;
 
 /// <summary>The lines that follow or stop a command, with the agent and the key that the user has named.</summary>
 /// <param name="words">The flags of <c>serf run</c>, as they were typed.</param>
-internal sealed class NextCommands(FlagSet flags, string[] words)
+internal sealed class NextCommands(FlagSet flags, string[] words) : INextCommands
 {
+    public string Quote(string word) => ShellWord.Of(word);
+
+    public string TagFlag(string tag, string filter) => TargetFlags.FlagOf(tag, filter);
+
     public string Follow(string id) => $"  serf history -id={id} -follow{Typed("rpc-addr", "rpc-auth-file")}\n";
 
     public string History(string id) => $"serf history -id={id}{Typed("rpc-addr", "rpc-auth-file")}";

@@ -1,25 +1,25 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cli.Formatting;
-using Serf.Cli.Rollouts;
-using Serf.Cli.Run;
 using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
 
-namespace Serf.Cli.Kept;
+namespace Serf.Rollouts.Verdicts;
 
 /// <summary>
 /// The last lines of a deploy, a rollback or a kept event (<c>docs/commands.md#the-verdict</c>): the causes, what has
 /// succeeded or failed and where, who runs what, and what to do.
 /// </summary>
-/// <param name="width">The columns of a <see cref="RolloutScreen"/>; null for a log.</param>
-internal sealed class KeptVerdict(RolloutFacts facts, NextCommands next, int? width)
+/// <param name="width">The columns of the terminal; null for a log.</param>
+internal sealed class KeptVerdict(RolloutFacts facts, INextCommands next, int? width)
 {
     private const string Repeat = "Mend the cause, and repeat the command";
+
+    /// <summary>Adds to a failure what the programs of these reports have printed.</summary>
+    public Func<string, List<EventReport>, string> WithOutput { get; init; } = static (failure, _) => failure;
 
     private RolloutFacts Facts => facts;
 
@@ -101,7 +101,7 @@ internal sealed class KeptVerdict(RolloutFacts facts, NextCommands next, int? wi
     private static string NamesOf(IEnumerable<ServerFailure> failures) =>
         NameList.Of(failures.Select(static one => one.Node).ToList());
 
-    private string ArgumentsOf(string version) => $"{ShellWord.Of(Name)} {ShellWord.Of(version)}";
+    private string ArgumentsOf(string version) => $"{next.Quote(Name)} {next.Quote(version)}";
 
     private string Exceptions() => facts.Failures.Count > 0 ? $", except on {NamesOf(facts.Failures)}" : "";
 
@@ -185,7 +185,7 @@ internal sealed class KeptVerdict(RolloutFacts facts, NextCommands next, int? wi
         }
 
         // Only the user knows whether the version suits the servers that are left out.
-        string choice = $"To see how to install {facts.Label} there, or to leave it: {next.Kept(ShellWord.Of(Name))}";
+        string choice = $"To see how to install {facts.Label} there, or to leave it: {next.Kept(next.Quote(Name))}";
         return [error, SickAdvice().FirstOrDefault(choice)];
     }
 
@@ -197,7 +197,7 @@ internal sealed class KeptVerdict(RolloutFacts facts, NextCommands next, int? wi
         string kept = status.Versions is [{ } first, ..] ? $"; {first.Label} stays kept" : "";
         string outcome = $"{Title} is on trial on {NameList.Of(nodes)}{kept}.";
         string finish = Remedies.Finish + next.Deploy(ArgumentsOf(status.NameOf(tried)));
-        string undo = $"Undo: {next.Rollback(ShellWord.Of(Name))}";
+        string undo = $"Undo: {next.Rollback(next.Quote(Name))}";
         return IsLog
             ? [.. Causes(), $"{outcome} {finish}    {undo}", $"Took {facts.Elapsed}. {Fleet}"]
             : [.. Causes(), .. Summary(outcome), finish];
@@ -243,8 +243,8 @@ internal sealed class KeptVerdict(RolloutFacts facts, NextCommands next, int? wi
         [
             .. facts.Failures.Where(one => facts.End != RolloutEnd.Stopped || !(one.IsOpen || one.IsStopped))
                 .GroupBy(static one => HeldNode.FailureOf(one.Report))
-                .Select(static same =>
-                    $"Cause on {NamesOf(same)}: {ServerFailure.CauseOf([.. same.Select(static one => one.Report)])}"),
+                .Select(same =>
+                    $"Cause on {NamesOf(same)}: {WithOutput(same.Key, [.. same.Select(static one => one.Report)])}"),
         ];
         if (facts.Explanation is not { } text)
         {
@@ -253,7 +253,7 @@ internal sealed class KeptVerdict(RolloutFacts facts, NextCommands next, int? wi
 
         if (facts is { Stop: StopReason.BeforeFailed, Migration.Report: { } report })
         {
-            text = ServerFailure.WithOutput(text, [report]);
+            text = WithOutput(text, [report]);
         }
 
         return [.. lines, (IsLog ? "Error: " : "Cause: ") + text];

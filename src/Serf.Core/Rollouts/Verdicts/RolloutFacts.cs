@@ -1,13 +1,11 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cli.Rollouts;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Kept;
-using Serf.Rollouts;
 
-namespace Serf.Cli.Kept;
+namespace Serf.Rollouts.Verdicts;
 
 /// <summary>How the rollout of a version has ended.</summary>
 internal enum RolloutEnd : byte
@@ -47,7 +45,7 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
     /// <summary>Null unless the planner has stopped early.</summary>
     public StopReason? Stop { get; init; }
 
-    /// <inheritdoc cref="Rollout.Explanation"/>
+    /// <summary>Why it has failed; null if the results of the nodes say enough.</summary>
     public string? Explanation { get; init; }
 
     /// <inheritdoc cref="RolloutPlanner.Before"/>
@@ -90,6 +88,37 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
             return Succeeded.Count > 0
                 || (known is not null && After!.NodesOf(known).Exists(node => FailureOn(node.Name) is null));
         }
+    }
+
+    /// <param name="end">Holds unless a record was sent.</param>
+    /// <param name="batches">Null if it has not come to them.</param>
+    public static RolloutFacts Of(RolloutEnd end, KeptPlanner kept, RolloutPlanner? batches)
+    {
+        List<ServerFailure> failures = batches is null ? [] : ServerFailure.AllOf(batches);
+        if (kept.HasKept)
+        {
+            end = kept.HasSucceeded ? RolloutEnd.Kept : RolloutEnd.KeptWithoutSick;
+        }
+        else if (kept.HasKeptEarly && end == RolloutEnd.Stopped && failures.Count > 0)
+        {
+            end = RolloutEnd.KeptWithoutSick;
+        }
+        else if (kept.MayHaveKept)
+        {
+            end = RolloutEnd.MayBeKept;
+        }
+
+        RolloutFacts facts = new(end, kept.Version, kept.Status, kept.After);
+        return batches is null ? facts : facts with
+        {
+            Succeeded = batches.Succeeded,
+            Failures = failures,
+            UnbegunCount = batches.UnbegunCount,
+            Down = kept.Down,
+            Stop = batches.Stop?.Reason,
+            Explanation = batches.Stop?.Explanation,
+            Migration = batches.Before,
+        };
     }
 
     public bool HasReached(string node) => Succeeded.Contains(node) || FailureOn(node) is not null;

@@ -1,16 +1,13 @@
 using System.Collections.Generic;
-using Serf.Cli.Formatting;
-using Serf.Cli.Parsing;
-using Serf.Cli.Run;
 using Serf.Cluster.Kept;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
-namespace Serf.Cli.Kept;
+namespace Serf.Rollouts.Verdicts;
 
 /// <summary>Tells the user what a rollback has left behind, and the commands that mend it.</summary>
 /// <param name="status">Null for a new name.</param>
-internal sealed class KeptAftermath(KeptStatus? status, NextCommands next)
+internal sealed class KeptAftermath(KeptStatus? status, INextCommands next)
 {
     /// <returns>The nodes that a rollback has left out, and what to do; null if there are none.</returns>
     public string? Stranded()
@@ -23,13 +20,13 @@ internal sealed class KeptAftermath(KeptStatus? status, NextCommands next)
         List<string> flags = [];
         foreach ((ByteString tag, ByteString filter) in undone.Target!.Filters)
         {
-            flags.Add(TargetFlags.FlagOf(tag.ToString(), filter.ToString()));
+            flags.Add(next.TagFlag(tag.ToString(), filter.ToString()));
         }
 
         // Without any flag, the kept filter would stay.
         if (flags.Count == 0 && kept.Record.Target?.Filters is [{ } first, ..])
         {
-            flags.Add(TargetFlags.FlagOf(first.Key.ToString(), "^.*$"));
+            flags.Add(next.TagFlag(first.Key.ToString(), "^.*$"));
         }
 
         return VisibleText.Of(
@@ -40,5 +37,5 @@ internal sealed class KeptAftermath(KeptStatus? status, NextCommands next)
     }
 
     private string ArgumentsOf(RememberedVersion version) =>
-        $"{ShellWord.Of(status!.Name.ToString())} {ShellWord.Of(status.NameOf(version))}";
+        $"{next.Quote(status!.Name.ToString())} {next.Quote(status.NameOf(version))}";
 }

@@ -4,7 +4,7 @@ using System.Linq;
 using Serf.Cluster.Kept;
 using Serf.Primitives.Text;
 
-namespace Serf.Cli.Kept;
+namespace Serf.Rollouts.Verdicts;
 
 /// <summary>Says who runs what after a rollout. Results count before tags, which gossip may bring late.</summary>
 internal static class FleetText

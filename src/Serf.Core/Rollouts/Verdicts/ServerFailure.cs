@@ -1,23 +1,16 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
-using Serf.Cli.Formatting;
-using Serf.Cli.Results;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
-using Serf.Primitives.Text;
-using Serf.Rollouts;
 
-namespace Serf.Cli.Rollouts;
+namespace Serf.Rollouts.Verdicts;
 
 /// <summary>A server that should have succeeded in a rollout, and has failed or has no result.</summary>
 /// <param name="Event">The event that has its result; null if it has had no batch.</param>
 internal sealed record ServerFailure(string Node, EventReport Report, EventId? Event)
 {
-    private const int LineWidthMax = 120;
-
     /// <summary>It has no result.</summary>
     public bool IsOpen { get; init; }
 
@@ -34,6 +27,10 @@ internal sealed record ServerFailure(string Node, EventReport Report, EventId? E
     public bool WasSkipped => Report.Results is [{ IsSuccess: true } run, ..]
         && run.Output.AsSpan().SequenceEqual(RunOutcome.Unchanged.Output);
 
+    public static List<ServerFailure> AllOf(RolloutPlanner batches) => batches.Outcome
+        .Nodes(static outcome => outcome is not (NodeOutcome.Succeeded or NodeOutcome.Excused))
+        .ConvertAll(node => Of(batches.ProgressOf(node), batches.Outcome.Of(node) != NodeOutcome.Failed));
+
     public static ServerFailure Of(ServerProgress server, bool isOpen) =>
         new(server.Name, server.Report!, server.CheckedIn ?? server.Batch?.Id)
         {
@@ -43,20 +40,4 @@ internal sealed record ServerFailure(string Node, EventReport Report, EventId? E
 
     public static bool IsRefusal(EventReport report) =>
         report.LastResults is [_, ..] results && results.TrueForAll(static one => one.Kind.IsRefusal);
-
-    /// <param name="reports">They have the same failure.</param>
-    /// <returns>That failure, with the <see cref="CauseLine"/> of the output if they agree on it.</returns>
-    public static string CauseOf(List<EventReport> reports) => WithOutput(HeldNode.FailureOf(reports[0]), reports);
-
-    /// <inheritdoc cref="CauseOf"/>
-    public static string WithOutput(string failure, List<EventReport> reports) =>
-        reports.Select(CauseIn).Distinct().ToList() is [{ Length: > 0 } line]
-            ? $"{failure}: {ScreenText.Cut(line, LineWidthMax)}"
-            : failure;
-
-    private static string CauseIn(EventReport report)
-    {
-        string text = OutputText.Plain(report.LastResults.Find(static one => !one.IsSuccess)?.Output);
-        return CauseLine.Of(text).Replace('\t', ' ');
-    }
 }
