@@ -18,7 +18,7 @@ namespace Serf.Rollouts;
 /// not ask why a server has failed. It asks what the next batch could cost.
 /// </para>
 /// <para>
-/// <b>Safety.</b> A server is <i>taken</i> if it may have served before it ran this version, and does not serve now.
+/// <b>Safety.</b> A server is <i>taken</i> if it may have served before a batch of this version, and no longer does.
 /// That includes one which has crashed in its batch. A serving server goes only while fewer than a batch are taken.
 /// The count comes from what the cluster has recorded, not from this client's memory, so a repeat of the command, by
 /// anybody, begins with the servers that the last try has taken. They stop counting when the version passes somewhere

@@ -179,6 +179,13 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
             .ChangesOf(Version, _members.FindAll(member => selection.Matches(member) && selection.IsRequired(member)));
     }
 
+    /// <summary>After <see cref="Plan"/>: whether enough of the selected nodes are alive for this goal.</summary>
+    public bool CanReach(Expectation goal)
+    {
+        int aliveCount = _members.FindAll(new TargetSelection(Target).Matches).Count(IsAlive);
+        return aliveCount >= goal.NeededOf(aliveCount);
+    }
+
     /// <summary>From here on, a rollback restores the kept version, even if no node has begun.</summary>
     public IEnumerable<RolloutStep> Begin()
     {
@@ -246,7 +253,7 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
         List<string> nodes = batches.Succeeded;
         if (nodes.Count == 0)
         {
-            Stop = new(StopReason.NothingToKeep, "no node has succeeded, so this version is not kept");
+            Stop = new(StopReason.NothingToKeep, $"no node has succeeded, so {KeptEntry.LabelOf(Version)} is not kept");
             yield break;
         }
 
@@ -284,7 +291,7 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
         if (Down.Count > _members.FindAll(IsAlive).Count)
         {
             reporter.Progress("Warning: most servers are down. If they are only cut off, a deploy or a deletion among "
-                + "them can replace this version when they return");
+                + $"them can replace {KeptEntry.LabelOf(Version)} when they return");
         }
 
         if (After is { IsDeploy: true, HoldersText: { } holders })

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 
@@ -67,6 +68,9 @@ internal sealed record RolloutOptions(ByteString Name, EventTarget Target, byte[
 
     /// <summary>What the batches send, whichever nodes they name.</summary>
     public UserEvent Version => new(0, Target.AddTo(Name), Payload, coalesce: false);
+
+    /// <summary>Of a kept version, for messages.</summary>
+    public string Label => KeptEntry.LabelOf(Version);
 
     /// <summary>No node runs a command when it is back.</summary>
     public bool IsCommand => Target.Command is not null;

@@ -63,10 +63,14 @@ internal sealed partial class RolloutPlanner
         }
         else if (decision.Action == NextAction.StopForTaken)
         {
+            // If this try has lost a further server, a lower -expect would only lose the next one.
+            string wayPast = decision.Servers.TrueForAll(BatchRule.IsFree)
+                ? $". If {_options.Label} works on the others, add -expect={SoundCount}"
+                : "";
             StopFor(
                 StopReason.NoSuccessSinceFailure,
-                $"this version may have taken {names} out of service, and has passed nowhere since, so the other "
-                + $"servers stay as they are. If it is not to blame, add -expect={Succeeded.Count + Rest.Count}");
+                $"{_options.Label} may have taken {names} out of service, and has passed nowhere since, so the other "
+                + $"servers stay as they are{wayPast}");
         }
         else
         {
@@ -102,7 +106,7 @@ internal sealed partial class RolloutPlanner
         {
             _reporter.Progress(
                 $"Warning: an earlier try of this version may have taken down {NameList.Of(NamesOf(absent))}, "
-                + "and it has passed nowhere since");
+                + $"and {_options.Label} has passed nowhere since");
         }
 
         if (_options.Keeps && TakesLastServing(batch))

@@ -99,7 +99,7 @@ internal sealed partial class RolloutPlanner
         }
 
         Warn(
-            "these members still install earlier deploys, and take this version after those",
+            $"these members still install earlier deploys, and take {_options.Label} after those",
             alive.FindAll(_turn.IsUnprepared).ConvertAll(NameOf));
         return alive.FindAll(member => !_turn.IsUnprepared(member));
     }
@@ -124,6 +124,13 @@ internal sealed partial class RolloutPlanner
             }
 
             _ = CheckDown(missing, aliveCount, expectation);
+        }
+
+        if (_options is { Keeps: true, Expectation.IsShare: false } && spare < 0)
+        {
+            _reporter.Progress(
+                $"Warning: -expect={_options.Expectation.Number} is more than the live servers ({aliveCount}), so this "
+                + "will fail unless others join. To count only those that are up, use -expect=alive");
         }
 
         if (_options.ReachesDown)
@@ -283,7 +290,9 @@ internal sealed partial class RolloutPlanner
         if (down.Count > _rule.Size && spare < 0)
         {
             down.Sort(StringComparer.Ordinal);
-            _reporter.Missing(down, hasRemedy: true);
+
+            // To go on without servers that the version has taken down would take the next ones.
+            _reporter.Missing(down, hasRemedy: _rule.TakenAndAbsent.Count == 0);
             throw new RolloutRefusedException(
                 $"{down.Count} of {counted} nodes are down, more than one batch: {NameList.Of(down)}. "
                 + "Nothing was sent");

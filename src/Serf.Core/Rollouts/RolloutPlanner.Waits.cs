@@ -54,7 +54,7 @@ internal sealed partial class RolloutPlanner
             {
                 _hasKeptEarly = true;
                 string sick = NameList.Of(NamesOf(_rule.Decide(_now).Servers));
-                _reporter.Progress($"Keeping this version now. Only the exit code waits for {sick}");
+                _reporter.Progress($"Keeping {_options.Label} now. Only the exit code waits for {sick}");
                 yield return new KeepEarlyStep();
             }
 

@@ -83,19 +83,11 @@ internal sealed partial class RolloutPlanner
     public List<string> Sick =>
         Unsuccessful().FindAll(node => _options.IsRollback && BatchRule.IsFree(_servers.Of(node)));
 
-    /// <summary>After the last step: the rollout has succeeded, or is a rollback that lacks only sick nodes.</summary>
-    public bool MayKeep
-    {
-        get
-        {
-            if (Stop is not null || Sick.Count == 0 || Outcome.SucceededCount == 0)
-            {
-                return HasSucceeded;
-            }
-
-            return Outcome.SucceededCount + Sick.Count >= _options.Expectation.NeededOf(Outcome.CountedCount);
-        }
-    }
+    /// <summary>
+    /// After the last step: the rollout has succeeded, or is a rollback that has passed somewhere, and has no server
+    /// left to try. Without its record, new servers would install the version that it has removed.
+    /// </summary>
+    public bool MayKeep => HasSucceeded || (_options.IsRollback && Stop is null && Outcome.SucceededCount > 0);
 
     /// <summary>The run of <c>-before</c>; null unless it may have been sent.</summary>
     public BeforeStep? Before { get; private set; }
@@ -105,6 +97,10 @@ internal sealed partial class RolloutPlanner
 
     /// <summary>The nodes that have had no batch, and no result for another reason.</summary>
     public int UnbegunCount => Rest.Count(static one => one.Report is null);
+
+    /// <summary>The nodes that have succeeded, or have not begun and are not known to be out of service.</summary>
+    public int SoundCount =>
+        Outcome.SucceededCount + Rest.Count(static one => one.Report is null && !BatchRule.IsOutOfService(one.Service));
 
     /// <summary>A batch that was read with a time limit will be read again.</summary>
     public bool FollowsRunning => _servers.All.Exists(static one => one.IsRunning);

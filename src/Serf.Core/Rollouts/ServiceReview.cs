@@ -230,12 +230,13 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
             return (Service.Serving, 0);
         }
 
-        if (isOfVersion)
+        // Only a batch takes a server. One that fails its catch-up may never have served.
+        if (isOfVersion && last.Mark.Origin != RunOrigin.CatchUp)
         {
             return (Service.Taken, last.Mark.Event.Time);
         }
 
-        // Another version has failed there since this one, so it may not have served in between.
+        // Something else has failed there since a batch of this version, so it may not have served in between.
         return _earlierBatches?.GetValueOrDefault(server.Name) is { } earlier && earlier.Time < last.Mark.Event.Time
             ? (Service.Taken, earlier.Time)
             : (Service.OutOfService, 0);

@@ -82,7 +82,7 @@ internal sealed class VersionChoice(KeptStatus status, Predicate<UserEvent>? isO
         EventTarget target = FiltersOf(version, members);
         WantedVersion wanted = Prepare(version, target, isRollback: !isKept || version.Serial == status.UndoSerial);
         reporter.Detail($"Rolling {status.Name} back to {status.NameOf(version)}");
-        MentionStranded(target, members);
+        MentionStranded(version.Label, target, members);
         if (name is null && isKept && status.IsUniform)
         {
             reporter.Hint(
@@ -194,7 +194,7 @@ internal sealed class VersionChoice(KeptStatus status, Predicate<UserEvent>? isO
         return new(record.Payload is [] ? null : record.Payload, target, details) { IsRemembered = true };
     }
 
-    private void MentionStranded(EventTarget target, List<RpcMember> members)
+    private void MentionStranded(string label, EventTarget target, List<RpcMember> members)
     {
         List<string> stranded = members
             .FindAll(member => !target.IsEverybody && !target.Selects(member.Name, member.Tags))
@@ -204,7 +204,8 @@ internal sealed class VersionChoice(KeptStatus status, Predicate<UserEvent>? isO
         if (stranded.Count > 0)
         {
             reporter.Progress(
-                $"Warning: this version is not for {NameList.Of(stranded)}, so what was installed there stays");
+                $"Warning: {status.Name} goes back to {label}, and this version is not for {NameList.Of(stranded)}, "
+                + "so what was installed there stays");
         }
     }
 }

@@ -13,6 +13,7 @@ public sealed class EveryFleetTests
     private const int RepeatCount = 3;
 
     // Each server has v1, and then goes through a deploy of v2 with the first trait. The second applies from then on.
+    // A new one joins after that deploy, and catches up. One on trial then gets v9.
     private static readonly State[] _states =
     [
         new("", ""),
@@ -24,12 +25,19 @@ public sealed class EveryFleetTests
         new("fails", "hangs"),
         new("hangs", "hangs"),
         new("", "down"),
+        new("new", "fails"),
+        new("trial", ""),
     ];
 
     public static MatrixTheoryData<string, int> Commands => new(["rollback", "deploy"], [1, 2]);
 
     public static MatrixTheoryData<string, int, string> Outages =>
         new(["rollback", "deploy"], [1, 2], ["fails", "fails-check", "crashes"]);
+
+    public static MatrixTheoryData<string, string, bool> BadDays => new(
+        ["rollback to=v1", "deploy v3 -check", "deploy v3 -check -auto-rollback", "deploy v3 -node=a"],
+        ["", "fails=v1", "fails=v3", "fails", "crashes"],
+        [false, true]);
 
     [Theory]
     [MemberData(nameof(Outages))]
@@ -38,7 +46,7 @@ public sealed class EveryFleetTests
         // As released, a repeat goes on while no more than a batch of servers are down.
         int limit = outage == "crashes" ? 2 * size : size;
         int takenCountMax = 0;
-        foreach (State[] states in Fleets())
+        foreach (State[] states in Fleets(_states, countMax: 4))
         {
             ExampleFleet fleet = Prepare(states, size, outage);
             fleet.SleepMin = TimeSpan.FromSeconds(25);
@@ -60,7 +68,7 @@ public sealed class EveryFleetTests
     [MemberData(nameof(Commands))]
     public void A_version_that_works_reaches_all_servers_that_serve_and_the_others_delay_it_little(string command, int size)
     {
-        foreach (State[] states in Fleets())
+        foreach (State[] states in Fleets(_states, countMax: 4))
         {
             ExampleFleet fleet = Prepare(states, size, outage: "");
             List<ExampleNode> serving = fleet.Nodes.FindAll(static node => node.Serves);
@@ -78,34 +86,84 @@ public sealed class EveryFleetTests
         }
     }
 
-    // The first server has the client's agent, so it is up. The others differ only by their states.
-    private static IEnumerable<State[]> Fleets()
+    // The rule counts by version, so each further target may take another batch.
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Changing_targets_in_an_outage_take_a_batch_each_and_the_last_server_only_after_a_warning(int size)
     {
-        static IEnumerable<State[]> Extend(State[] fleet, int first) => fleet.Length == 4
-            ? [fleet]
-            : Enumerable.Range(first, _states.Length - first)
-                .SelectMany(index => Extend([.. fleet, _states[index]], index)).Prepend(fleet);
-
-        return _states.Where(static state => state.Trait != "down").SelectMany(static entry => Extend([entry], 0));
-    }
-
-    private static ExampleFleet Prepare(State[] states, int size, string outage)
-    {
-        ExampleFleet fleet = new();
-        Set(static (_, _) => "");
-        fleet.Run($"deploy v1 -batch={size} -check");
-        Set(static (state, _) => state.Past);
-        fleet.Run("deploy v2");
-        Set((state, index) => $"{state.Trait} {(index == 0 && outage == "crashes" ? "fails" : outage)}");
-        return fleet;
-
-        void Set(Func<State, int, string> traitsOf)
+        foreach (State[] states in Fleets(_states, countMax: 3))
         {
-            for (int index = 0; index < states.Length; index++)
+            ExampleFleet fleet = Prepare(states, size, "fails", keepsV2: true);
+            fleet.SleepMin = TimeSpan.FromSeconds(25);
+            string[] commands = ["rollback to=v1", "deploy v3", "rollback to=v0"];
+            Dictionary<string, int> takenCounts = [];
+            foreach (string command in commands.Concat(commands))
             {
-                fleet.Run($"nodes {(char)('a' + index)} {traitsOf(states[index], index)}");
+                List<ExampleNode> serving = fleet.Nodes.FindAll(static node => node.Serves);
+                fleet.Run($"{command} -batch={size}");
+                takenCounts[command] = takenCounts.GetValueOrDefault(command) + serving.Count(static node => !node.Serves);
+                Assert.True(takenCounts[command] <= size, Describe(states, fleet));
+
+                // A server that fails another name may be out of its load balancer already.
+                serving.RemoveAll(static node => node.Traits.Has("fails-other"));
+                bool tookLast = serving.Count > 0 && !serving.Exists(static node => node.Serves) && states.Length > size;
+                Assert.True(!tookLast || fleet.Output.Contains("warn of the last server"), Describe(states, fleet));
             }
         }
+    }
+
+    [Theory]
+    [MemberData(nameof(BadDays))]
+    public void The_advice_of_a_verdict_helps_in_the_unchanged_world(string command, string outage, bool keepsV2)
+    {
+        // On the further kind of server, the application has died unnoticed.
+        foreach (State[] states in Fleets([.. _states, new("", "fails")], countMax: 3))
+        {
+            AdviceCheck check = new(() => Prepare(states, size: 1, outage, keepsV2), command + " -batch=1");
+            string? fault = check.FindFault();
+            Assert.True(fault is null, $"{string.Join(", ", states.AsEnumerable())}\n{fault}");
+        }
+    }
+
+    // The first server has the client's agent, so it is up, and not new. The others differ only by their states.
+    private static IEnumerable<State[]> Fleets(State[] states, int countMax)
+    {
+        IEnumerable<State[]> Extend(State[] fleet, int first) => fleet.Length == countMax
+            ? [fleet]
+            : Enumerable.Range(first, states.Length - first)
+                .SelectMany(index => Extend([.. fleet, states[index]], index)).Prepend(fleet);
+
+        return states.Where(static state => state.Trait != "down" && state.Past != "new").SelectMany(entry => Extend([entry], 0));
+    }
+
+    /// <param name="keepsV2">The deploy of v2 succeeds in spite of the servers that fail it.</param>
+    private static ExampleFleet Prepare(State[] states, int size, string outage, bool keepsV2 = false)
+    {
+        ExampleFleet fleet = new();
+        List<(char Name, State State)> all = [.. states.Select(static (state, index) => ((char)('a' + index), state))];
+        List<(char Name, State State)> old = all.FindAll(static one => one.State.Past != "new");
+        old.ForEach(one => fleet.Run($"nodes {one.Name}"));
+        fleet.Run("deploy v0");
+        fleet.Run($"deploy v1 -batch={size} -check");
+        old.ForEach(one => fleet.Run($"nodes {one.Name} {one.State.Past}"));
+        fleet.Run(keepsV2 ? "deploy v2 -expect=1" : "deploy v2");
+        foreach ((char name, State state) in all)
+        {
+            fleet.Run($"nodes {name} {state.Trait}");
+            if (state.Past == "new")
+            {
+                fleet.Run($"catch-up {name}");
+            }
+            else if (state.Past == "trial")
+            {
+                fleet.Run($"deploy v9 -node={name}");
+            }
+
+            fleet.Run($"nodes {name} {state.Trait} {(name == 'a' && outage == "crashes" ? "fails" : outage)}");
+        }
+
+        return fleet;
     }
 
     private static string Describe(State[] states, ExampleFleet fleet) =>

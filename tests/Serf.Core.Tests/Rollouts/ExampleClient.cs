@@ -6,6 +6,7 @@ using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rollouts;
+using Serf.Rollouts.Verdicts;
 
 namespace Serf.Core.Tests.Rollouts;
 
@@ -13,6 +14,11 @@ namespace Serf.Core.Tests.Rollouts;
 internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRolloutReporter
 {
     private static readonly ClientFacts _facts = new("a", Cluster: default, WallTime: 10, Random: 5);
+
+    // Null unless a kept rollout has begun.
+    private RolloutFacts? _result;
+
+    private KeptVerdict? Verdict => _result is null ? null : new(_result, new ExampleCommands(line.Value("-expect")), width: null);
 
     private Expectation? Expected => Expectation.TryParse(line.Value("-expect") ?? "", out Expectation given) ? given : null;
 
@@ -25,8 +31,23 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
         }
         catch (RolloutRefusedException refusal)
         {
+            _result = _result is null ? null : _result with { Refusal = refusal.Message };
             return "refused: " + refusal.Message;
         }
+    }
+
+    /// <summary>After <see cref="Run"/>: does the rollback that <c>-auto-rollback</c> asks for.</summary>
+    /// <returns>The verdict, as a log has it.</returns>
+    public List<string> Conclude()
+    {
+        if (!line.Has("-auto-rollback") || _result is not { End: RolloutEnd.Failed, Status.Versions: [{ } kept, ..] })
+        {
+            return Verdict?.Lines() ?? [];
+        }
+
+        ExampleClient back = new(fleet, new(["rollback", $"to={kept.Label}", .. line.Words[2..]]));
+        fleet.Output.Add(back.Run());
+        return Verdict!.LinesAfter(back.Verdict);
     }
 
     void IProgressReporter.Progress(string text)
@@ -39,6 +60,11 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
         if (text.StartsWith("Warning: an earlier try", StringComparison.Ordinal))
         {
             fleet.Output.Add("warn of a crash");
+        }
+
+        if (text.StartsWith("Warning: -expect", StringComparison.Ordinal))
+        {
+            fleet.Output.Add("warn of -expect");
         }
     }
 
@@ -62,9 +88,9 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
 
     private static string EndOf(RolloutStop? stop, bool hasSucceeded = true)
     {
-        if (stop is { Reason: StopReason.NoSuccessSinceFailure })
+        if (stop is { Reason: StopReason.NoSuccessSinceFailure } && stop.Explanation!.Contains("-expect", StringComparison.Ordinal))
         {
-            return $"stopped: {stop.Reason}, with the advice {stop.Explanation!.Split(' ')[^1]}";
+            return $"stopped: {stop.Reason}, with the advice {stop.Explanation.Split(' ')[^1]}";
         }
 
         if (stop is not null)
@@ -120,22 +146,22 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
         version = version with { Details = WithFlags(version.Details) };
         DoSteps(kept.Plan(version, _facts));
         DoSteps(kept.Begin());
+        _result = RolloutFacts.Of(RolloutEnd.Stopped, kept, batches: null);
         RolloutPlanner batches = RunBatches(OptionsOf(version, kept.Target, KeptPlanner.Expectation) with
         {
             HasBefore = kept.Before.Length > 0,
             KeptExpectation = KeptPlanner.GuardOf(line.Value("-batch") is not null, Expected),
         }, kept);
-        if (batches.MayKeep)
-        {
-            DoSteps(kept.Keep(batches));
-        }
-
+        DoSteps(batches.MayKeep ? kept.Keep(batches) : kept.SurveyFailure(batches));
+        RolloutEnd success = kept.IsTrial ? RolloutEnd.TrialPassed : RolloutEnd.Repaired;
+        _result = RolloutFacts.Of(batches.HasSucceeded ? success : RolloutEnd.Failed, kept, batches);
         return EndOf(batches.Stop ?? kept.Stop, batches.HasSucceeded);
     }
 
     private KeptDetails WithFlags(KeptDetails details) => details with
     {
         Batch = line.Value("-batch") ?? details.Batch,
+        IsForced = line.Has("-force"),
         Pause = line.Value("-pause") is null ? details.Pause : TimeSpan.FromSeconds((long)line.Number("-pause")),
     };
 
@@ -154,14 +180,15 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
             target = target.With(new EventFiles(new ByteString(new byte[32])));
         }
 
+        NodeReturn awaited = line.Has("-restart") ? NodeReturn.Restart : NodeReturn.None;
+
         // The versions of a deploy differ only by their labels.
         return new(ByteText.ToBytes(line.Command == "deploy" ? "install" : line.Words[1]), target, new()
         {
             Label = line.Words[1],
             Batch = line.Value("-batch") ?? "100%",
             Pause = TimeSpan.FromSeconds((long)line.Number("-pause")),
-            IsForced = line.Has("-force"),
-            Health = line.Has("-check") ? new("check", NodeReturn.None, TimeSpan.FromMinutes(1)) : null,
+            Health = line.Has("-check") ? new("check", awaited, TimeSpan.FromMinutes(1)) : null,
         });
     }
 
@@ -178,7 +205,9 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
 
     private RolloutPlanner RunBatches(RolloutOptions options, KeptPlanner? kept = null)
     {
-        RolloutPlanner planner = new(options, new TargetSelection(options.Target), fleet.Members, number: 1, this);
+        TargetSelection selection = new(options.Target);
+        selection.FailedLast.UnionWith(fleet.Nodes.Where(static node => node.HasFailed).Select(static node => $"{node.Info.Name}"));
+        RolloutPlanner planner = new(options, selection, fleet.Members, number: 1, this);
         while (planner.Next(fleet.Now) is { } step)
         {
             if (line.Has("interrupted") && step is SleepStep sleep && sleep.Time == options.Pause)

@@ -22,13 +22,15 @@ internal sealed class ExampleFleet
     private readonly SortedDictionary<string, ExampleNode> _nodes = new(StringComparer.Ordinal);
     private readonly Dictionary<EventId, Dictionary<string, EventReport>> _reports = [];
     private readonly KeptEntry _entry = new(Name);
-    private readonly UnkeptBatches _unkept = new();
     private ulong _lamportTime;
     private Instant _sleepingSince;
 
     public static ByteString Name { get; } = ByteString.FromText("app");
 
     public List<string> Output { get; } = [];
+
+    /// <summary>Of the last command.</summary>
+    public List<string> Verdict { get; private set; } = [];
 
     public Instant Now { get; private set; }
 
@@ -64,10 +66,26 @@ internal sealed class ExampleFleet
     /// <summary>Does one line of an example. A command replaces the output.</summary>
     public void Run(ExampleLine line)
     {
+        if (line.Command == "catch-up")
+        {
+            UserEvent kept = _entry.Record!;
+            _nodes[line.Words[1]].CatchUp(NewEvent(EventTarget.In(kept.WholeTarget), kept.Payload), Now);
+            return;
+        }
+
+        if (line.Command == "verdict")
+        {
+            Output.Clear();
+            Output.AddRange(Verdict);
+            return;
+        }
+
         if (line.Command != "nodes")
         {
             Output.Clear();
-            Output.Add(new ExampleClient(this, line).Run());
+            ExampleClient client = new(this, line);
+            Output.Add(client.Run());
+            Verdict = client.Conclude();
             return;
         }
 
@@ -155,9 +173,9 @@ internal sealed class ExampleFleet
             {
                 _ = read.Take(name, new(RunState.Ended, [node.AnswerTurns(Now).ToResult()]));
             }
-            else if (RecordProbe.IsProbe(read.Id) && node.IsAlive)
+            else if (RecordProbe.IsProbe(read.Id) && node.ShowsRecord)
             {
-                _ = read.Take(name, new(RunState.Ended, [_unkept.Answer(read.Id) ?? node.Answer.ToResult()]));
+                _ = read.Take(name, new(RunState.Ended, [node.Unkept.Answer(read.Id) ?? node.Answer.ToResult()]));
             }
             else if (read.Id == PlainEvent.Id && node.PlainReport is { } plain)
             {
@@ -185,8 +203,8 @@ internal sealed class ExampleFleet
         UserEvent batch = NewEvent(send.Target, payload);
         send.Id = batch.Id;
         _reports[batch.Id] = names.ToDictionary(static name => name, name => _nodes[name].Run(batch, Now));
-        _unkept.Take(batch);
-        Nodes.FindAll(static node => node.Traits.Has("is-pruned-meanwhile")).ForEach(static node => node.Traits = new(["pruned"]));
+        Nodes.FindAll(static node => !node.Traits.Has("missed-batches")).ForEach(node => node.Unkept.Take(batch));
+        Nodes.ForEach(static node => node.ChangeTraits("meanwhile"));
     }
 
     private void Publish(PublishStep publish)
@@ -194,7 +212,7 @@ internal sealed class ExampleFleet
         UserEvent step = NewEvent(publish.Target, publish.Payload);
         Output.Add($"{step.Keep!.Step.ToString().ToLowerInvariant()} {KeptEntry.LabelOf(step)}");
         _entry.Add(step);
-        _unkept.Take(step);
+        Nodes.ForEach(node => node.Unkept.Take(step));
         publish.Id = step.Id;
         _reports[step.Id] =
             _nodes.Where(static one => one.Value.IsAlive).ToDictionary(static one => one.Key, static _ => Ended());

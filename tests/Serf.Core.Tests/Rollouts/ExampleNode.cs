@@ -17,6 +17,7 @@ internal sealed class ExampleNode(string name)
 {
     private UserEvent? _batch;
     private RunRecord? _record;
+    private string _versionBefore = "";
 
     public static UserEvent PlainEvent { get; } = new(1, ExampleFleet.Name, null, coalesce: false);
 
@@ -25,6 +26,8 @@ internal sealed class ExampleNode(string name)
         Traits.Value("runs-plain") is { } end ? Ended(end == "ok" ? "" : FailureText.Exit(1)) : null;
 
     public ExampleLine Traits { get; set; } = new([]);
+
+    public UnkeptBatches Unkept { get; } = new();
 
     /// <summary>The label of its last batch.</summary>
     public string Version => _batch is null ? "" : KeptEntry.LabelOf(_batch);
@@ -36,6 +39,10 @@ internal sealed class ExampleNode(string name)
 
     public bool Serves => IsAlive && HasTag;
 
+    public bool HasFailed => ShownRecord is { State: RecordState.Failed };
+
+    public bool ShowsRecord => IsAlive && !Traits.Has("silent") && !Traits.Has("1.19");
+
     public MemberInfo Info => new(ByteString.FromText(name), default, Tags, Status, default)
     {
         Release = Traits.Has("1.19") ? new(1, 19, 0) : ProgramRelease.Current,
@@ -43,13 +50,21 @@ internal sealed class ExampleNode(string name)
         IsExpected = Traits.Has("down"),
     };
 
-    public RecordAnswer Answer =>
-        new(ShownRecord) { Version = _batch?.Keep is null || Traits.Has("1.21") ? 0 : ContentHash.OfVersion(_batch) };
+    public RecordAnswer Answer => new(ShownRecord)
+    {
+        Version = _batch?.Keep is null || Traits.Has("1.21") ? 0 : ContentHash.OfVersion(_batch),
+        Accepted = Traits.Has("has-accepted") && _record is { Mark: { } last } ? last with { Event = new(last.Event.Time + 1, 1) } : null,
+    };
 
     private RunRecord? ShownRecord
     {
         get
         {
+            if (Traits.Has("no-record"))
+            {
+                return null;
+            }
+
             if (HasTag && Traits.Has("lost-plain-result"))
             {
                 return new(RunMark.Of(PlainEvent), RecordState.Failed) { Failure = FailureText.Interrupted };
@@ -71,6 +86,10 @@ internal sealed class ExampleNode(string name)
             if (HasTag && !Traits.Has("no-tag"))
             {
                 tags.Add(ExampleFleet.Tag(KeptEntry.TagPrefix + ExampleFleet.Name, Version));
+            }
+            else if (Traits.Has("old-tag"))
+            {
+                tags.Add(ExampleFleet.Tag(KeptEntry.TagPrefix + ExampleFleet.Name, _versionBefore));
             }
 
             if (!HasTag && _record is { State: RecordState.Failed })
@@ -98,6 +117,7 @@ internal sealed class ExampleNode(string name)
         return new(Traits.Value("claim") is { } claim ? [TurnExampleTests.ClaimOf(claim.Split(','))] : [])
         {
             FirstUntried = Traits.Has("untried") ? 1UL : 0,
+            RunningDeploy = Traits.Has("blocked") ? new(1, 1) : default,
         };
     }
 
@@ -113,7 +133,17 @@ internal sealed class ExampleNode(string name)
             return Ended(FailureText.Refusal("expired"));
         }
 
-        if (_record is { State: RecordState.Running })
+        if (Traits.Value("reports") is { } state)
+        {
+            return new(Enum.Parse<RunState>(state), []);
+        }
+
+        if (Traits.Has("disk-error"))
+        {
+            return new(RunState.Unknown, [ResultOf("install", FailureText.Unwritable("no room"))]);
+        }
+
+        if (_record is { State: RecordState.Running } || Traits.Has("blocked"))
         {
             return Ended(FailureText.Refusal(FailureText.OlderRolloutRuns));
         }
@@ -121,11 +151,35 @@ internal sealed class ExampleNode(string name)
         // After a pause, a failed check takes the tag as after a run.
         bool isSkipped = batch is { Details.IsForced: false } && HasTag && Version == KeptEntry.LabelOf(batch);
         bool keepsTag = isSkipped && (_record!.IsUnchanged || _batch!.Rollout != batch.Rollout);
+        _versionBefore = Version;
         _batch = batch;
         _record = new(RunMark.Of(batch), RecordState.Running) { IsUnchanged = keepsTag };
         EventReport report = (isSkipped ? null : FailCommand(now)) ?? Check();
         ChangeAfterRun();
+        ChangeTraits("then");
         return report;
+    }
+
+    /// <summary>Whether a batch of this version would succeed now.</summary>
+    public bool CanPass(string version)
+    {
+        string[] faults = ["fails", $"fails={version}", "fails-check", "never-passes", "hangs", "crashes"];
+        return IsAlive && !Array.Exists(faults, Traits.Has);
+    }
+
+    public void CatchUp(UserEvent kept, Instant now)
+    {
+        _ = Run(kept, now);
+        _record = _record! with { Mark = _record.Mark with { Origin = RunOrigin.CatchUp } };
+    }
+
+    /// <summary>Takes the traits that the trait with this key lists, if it has one.</summary>
+    public void ChangeTraits(string key)
+    {
+        if (Traits.Value(key) is { } traits)
+        {
+            Traits = new(traits.Split(','));
+        }
     }
 
     private static HandlerResult ResultOf(string command, string failure) =>

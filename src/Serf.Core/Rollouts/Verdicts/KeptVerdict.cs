@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Health;
-using Serf.Cluster.History;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
 using Serf.Primitives.Text;
@@ -14,10 +13,8 @@ namespace Serf.Rollouts.Verdicts;
 /// succeeded or failed and where, who runs what, and what to do.
 /// </summary>
 /// <param name="width">The columns of the terminal; null for a log.</param>
-internal sealed class KeptVerdict(RolloutFacts facts, INextCommands next, int? width)
+internal sealed partial class KeptVerdict(RolloutFacts facts, INextCommands next, int? width)
 {
-    private const string Repeat = "Mend the cause, and repeat the command";
-
     /// <summary>Adds to a failure what the programs of these reports have printed.</summary>
     public Func<string, List<EventReport>, string> WithOutput { get; init; } = static (failure, _) => failure;
 
@@ -47,8 +44,8 @@ internal sealed class KeptVerdict(RolloutFacts facts, INextCommands next, int? w
             [.. Causes(), .. Summary($"{Title} is installed again on {NameList.Of(facts.Succeeded)}.")],
         _ =>
         [
-            .. MigrationNote(), .. Causes(), .. WaysPast(), .. Summary($"{ErrorPrefix}{Title} {Outcome()}."),
-            .. Advice(rollsBack),
+            .. MigrationNote(), .. Causes(), .. Diagnosis(), .. WaysPast(),
+            .. Summary($"{ErrorPrefix}{Title} {Outcome()}."), .. Advice(rollsBack),
         ],
     };
 
@@ -73,7 +70,7 @@ internal sealed class KeptVerdict(RolloutFacts facts, INextCommands next, int? w
         {
             return
             [
-                .. MigrationNote(), .. back.Causes(), .. back.WaysPast(),
+                .. MigrationNote(), .. back.Causes(), .. back.Diagnosis(), .. back.WaysPast(),
                 .. back.Summary($"{failure}, and its rollback to {back.Facts.Label} {back.Outcome()}."),
                 .. back.Advice(rollsBack: false),
             ];
@@ -81,6 +78,7 @@ internal sealed class KeptVerdict(RolloutFacts facts, INextCommands next, int? w
 
         List<string> lines = IsLog ? [back.KeptLine()] : [];
         lines.AddRange(causes.Union(back.Causes()));
+        lines.AddRange([.. Diagnosis(), .. WaysPastAfter(back)]);
 
         // That rollback has passed over the servers whose tags show the version.
         if (NeedsForce && back.Facts.Failures is [])
@@ -257,108 +255,6 @@ internal sealed class KeptVerdict(RolloutFacts facts, INextCommands next, int? w
         }
 
         return [.. lines, (IsLog ? "Error: " : "Cause: ") + text];
-    }
-
-    // How to go on if a server is to blame, and not the version.
-    private List<string> WaysPast()
-    {
-        int soundCount = facts.Succeeded.Count + facts.UnbegunCount;
-        if (facts is not { End: RolloutEnd.Failed, IsSuperseded: false, Failures: [_, ..] } || soundCount == 0)
-        {
-            return [];
-        }
-
-        // The explanation of this stop names -expect itself.
-        if (NeedsForce || facts.Stop == StopReason.NoSuccessSinceFailure)
-        {
-            return [];
-        }
-
-        if (facts.WorksSomewhere)
-        {
-            return [$"To go on in spite of a broken node, add -expect={soundCount}"];
-        }
-
-        bool mayTry = facts is { IsRollback: false, IsRepeat: false, Status.Record.IsDeploy: true };
-        return mayTry && facts.Failures.TrueForAll(static one => one.WasSick)
-            ? [$"{NamesOf(facts.Failures)} had failed before too. To try {facts.Label} elsewhere, add -node=NAME"]
-            : [];
-    }
-
-    private List<string> Advice(bool rollsBack)
-    {
-        if (facts.IsSuperseded)
-        {
-            return ["Somebody has begun a later rollout; see 'serf kept'"];
-        }
-
-        if (facts.End == RolloutEnd.MayBeKept)
-        {
-            return ["If it is not kept, repeat the command"];
-        }
-
-        if (facts.IsKeyUnlisted && !facts.MayHaveChanged)
-        {
-            return ["Have your key added to run_signers, or repeat the command with -sign=KEY and a listed key"];
-        }
-
-        if (facts.IsRollback)
-        {
-            return [RollbackAdvice()];
-        }
-
-        if (facts.Migration is { Report: not { IsSuccess: true } } migration)
-        {
-            List<string> others = facts.InheritsChanges ? WayBack("Another rollout has not finished. ") : [];
-            return [MigrationAdvice(migration.Report), .. others];
-        }
-
-        if (NeedsForce)
-        {
-            return rollsBack ? [] : [ForceAdvice];
-        }
-
-        if (!facts.IsRepeat && facts.Status?.Record is not null && (facts.MayHaveChanged || facts.InheritsChanges))
-        {
-            return WayBack("");
-        }
-
-        return [facts.End == RolloutEnd.Failed ? Repeat : "To try again, repeat the command"];
-
-        List<string> WayBack(string reason) => !rollsBack && facts.Status?.Versions is [{ } kept, ..]
-            ? [$"{reason}To go back: {next.Rollback(ArgumentsOf(kept.Label))}"]
-            : [];
-    }
-
-    private static string MigrationAdvice(EventReport? report)
-    {
-        if (report is not { State: RunState.Ended })
-        {
-            return "-before may still run, or be half done. Check that, then deploy again";
-        }
-
-        bool isCutOff = report.LastResults.Exists(
-            static run => run.Kind is FailureKind.Stopped or FailureKind.Interrupted or FailureKind.NewAgent);
-        return isCutOff
-            ? "-before may be half done. Check that, then deploy again"
-            : "Mend the cause, then deploy again, which repeats -before";
-    }
-
-    private string RollbackAdvice()
-    {
-        if (facts is { End: RolloutEnd.Failed, MayHaveChanged: false, Failures: [_, ..] }
-            && facts.Failures.TrueForAll(static one => one.Event is null && !ServerFailure.IsRefusal(one.Report)))
-        {
-            return $"No node has changed. If no live node has the files of {facts.Label}, start one that has them, "
-                + $"or deploy {facts.Label} again with its files";
-        }
-
-        KeptStatus status = facts.Status!;
-        RememberedVersion? meant = status.Versions.Find(one => one.Content == facts.Content);
-        string command = next.SameRollback(ArgumentsOf(meant is null ? facts.Label : status.NameOf(meant)));
-        return IsLog || facts.End != RolloutEnd.Failed
-            ? "To finish the rollback: " + command
-            : "Mend the cause, then finish: " + command;
     }
 
     private List<string> Details() =>

@@ -12,7 +12,7 @@ internal enum RolloutEnd : byte
 {
     Kept,
 
-    /// <summary>A rollback is kept, although nodes that were sick before have failed it.</summary>
+    /// <summary>A rollback is kept, although too few nodes have passed it.</summary>
     KeptWithoutSick,
 
     /// <summary>The record may have left the client, and is not confirmed.</summary>
@@ -39,6 +39,9 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
 
     public int UnbegunCount { get; init; }
 
+    /// <inheritdoc cref="RolloutPlanner.SoundCount"/>
+    public int SoundCount { get; init; }
+
     /// <inheritdoc cref="KeptPlanner.Down"/>
     public List<string> Down { get; init; } = [];
 
@@ -51,7 +54,7 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
     /// <inheritdoc cref="RolloutPlanner.Before"/>
     public BeforeStep? Migration { get; init; }
 
-    /// <summary>Why it could not begin; empty if it could.</summary>
+    /// <summary>Why the planner or the agent has refused it; empty if neither has.</summary>
     public string Refusal { get; init; } = "";
 
     /// <summary>The duration, in words.</summary>
@@ -90,6 +93,11 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
         }
     }
 
+    /// <summary>A rollback passes neither where another version has failed, nor on a server that has served.</summary>
+    public bool LooksLikeOutage => IsRollback && End == RolloutEnd.Failed && Succeeded.Count == 0
+        && Failures.Exists(static one => one is { WasSick: true, IsUntouched: false })
+        && Failures.Exists(static one => one.HasServed);
+
     /// <param name="end">Holds unless a record was sent.</param>
     /// <param name="batches">Null if it has not come to them.</param>
     public static RolloutFacts Of(RolloutEnd end, KeptPlanner kept, RolloutPlanner? batches)
@@ -114,6 +122,7 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
             Succeeded = batches.Succeeded,
             Failures = failures,
             UnbegunCount = batches.UnbegunCount,
+            SoundCount = batches.SoundCount,
             Down = kept.Down,
             Stop = batches.Stop?.Reason,
             Explanation = batches.Stop?.Explanation,

@@ -17,6 +17,12 @@ internal sealed record ServerFailure(string Node, EventReport Report, EventId? E
     /// <summary>It was out of service before it ever ran this version.</summary>
     public bool WasSick { get; init; }
 
+    /// <summary>It may have served until its batch of this try.</summary>
+    public bool HasServed { get; init; }
+
+    /// <summary>It has gone down since that batch, so the version may be the cause.</summary>
+    public bool HasGoneDown { get; init; }
+
     /// <summary>No program has started there. A silent one may have got a batch whose ID the client has lost.</summary>
     public bool IsUntouched => IsRefusal(Report) || (Event is null && Report.State != RunState.Silent);
 
@@ -36,6 +42,8 @@ internal sealed record ServerFailure(string Node, EventReport Report, EventId? E
         {
             IsOpen = isOpen,
             WasSick = server.Batch?.Before == Service.OutOfService,
+            HasServed = !BatchRule.IsFree(server),
+            HasGoneDown = !BatchRule.IsFree(server) && (!server.IsAlive || server.Report!.State == RunState.Down),
         };
 
     public static bool IsRefusal(EventReport report) =>

@@ -102,6 +102,7 @@ internal sealed class KeptRollout : IProgressReporter
     public int Run(Rollout rollout, FollowRunsRequest follow, NextCommands next)
     {
         RolloutEnd end = RolloutEnd.Stopped;
+        string refusal = "";
         rollout.RepeatsKept = Planner.RepeatsKept;
         rollout.KeepEarly = () => KeepEarly(rollout);
         _context.Screen?.Begin(Planner.Version, Heading(), isFirst: Status is null);
@@ -122,11 +123,20 @@ internal sealed class KeptRollout : IProgressReporter
             Print($"Warning: after the version was kept: {exception.Message}");
             return 0;
         }
+        catch (Exception exception) when (exception is CommandException or RpcClientException)
+        {
+            refusal = RefusalIn(exception);
+            throw;
+        }
         finally
         {
-            Conclude(end, rollout, next);
+            Conclude(end, rollout, next, refusal);
         }
     }
+
+    /// <returns>Empty after a signal or the loss of the agent, which a repeat need not meet again.</returns>
+    public string RefusalIn(Exception exception) =>
+        _client.IsInterrupted || exception is RpcClientException { IsAway: true } ? "" : exception.Message;
 
     /// <summary>Gives the verdict.</summary>
     /// <param name="end">Holds unless a record was sent.</param>

@@ -33,6 +33,9 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
     /// <inheritdoc cref="RolloutOptions.Overlaps"/>
     public bool Overlaps { get; set; }
 
+    /// <summary>The next rollout is that of <c>-auto-rollback</c>, so the flags were typed for another.</summary>
+    public bool IsAutomatic { get; set; }
+
     /// <summary>The serial of the last rollout that has begun; 0 for none.</summary>
     public ulong Serial { get; private set; }
 
@@ -51,6 +54,12 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
         KeptDetails details = flags.Rollout.AddTo(version.Details) with { IsForced = flags.IsForced.Value };
         new ClusterSelection(context, client, version.Target).RequireReadableTarget(client.MembersOfCluster());
         EventTarget target = kept.Plan(version with { Details = details });
+        if (IsAutomatic && ExpectFlag.Parse(flags.Expect) is { } goal && !kept.Planner.CanReach(goal))
+        {
+            flags.Expect.Value = "alive";
+            Next.RepeatsExpect = false;
+        }
+
         uint lifetime = target.IsDeploy ? (uint)Math.Ceiling(flags.Expires.Value.TotalSeconds) : 0;
         EventRequest request = new(kept.Planner.Name, version.Payload, Coalesce: false, lifetime) { Target = target };
         ClusterSelection selection = new(context, client, target) { NeedsHandlers = !target.IsDeploy };
@@ -66,7 +75,7 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
         }
         catch (Exception exception) when (exception is CommandException or RpcClientException)
         {
-            kept.Conclude(RolloutEnd.Stopped, rollout: null, Next, exception.Message);
+            kept.Conclude(RolloutEnd.Stopped, rollout: null, Next, kept.RefusalIn(exception));
             throw;
         }
 

@@ -221,7 +221,7 @@ internal sealed class Rollout(
             return;
         }
 
-        Log($"{node}: already has this version");
+        Log($"{node}: already has {_options.Label}");
     }
 
     void IRolloutReporter.Checked(string node, bool isCutOff)
@@ -366,7 +366,9 @@ internal sealed class Rollout(
         sender.AwaitStops(_planner);
         if (canAsk && !_planner.HasSucceeded)
         {
-            ExpectFlag.ExplainMissing(context, client, Outcome);
+            // To go on without a server that the version has taken down would take the next one.
+            bool mayGoOn = !_options.Keeps || !Failures.Exists(static one => one.HasGoneDown);
+            ExpectFlag.ExplainMissing(context, client, Outcome, hasFlag: mayGoOn);
         }
 
         PrintSummary();
@@ -431,12 +433,9 @@ internal sealed class Rollout(
             if (Outcome.Reports.Count > 0 && !staysKept && _options.Target.Details is not { IsForced: true })
             {
                 // A rollback may be to the version that is kept.
-                string state = _options.Target.Details is { IsRollback: true }
+                Log(_options.IsRollback
                     ? "The rollback is not complete"
-                    : "This version is not kept";
-
-                // A repeat would displace the rollout that has taken over.
-                Log(_planner.HasConflict ? state : $"{state}. To resume, repeat the command; see also 'serf kept'");
+                    : $"This version is not kept: {_options.Name} {_options.Label}");
             }
         }
         else if (_planner.HasConflict)

@@ -9,6 +9,9 @@ namespace Serf.Cli.Run;
 /// <param name="words">The flags of <c>serf run</c>, as they were typed.</param>
 internal sealed class NextCommands(FlagSet flags, string[] words) : INextCommands
 {
+    /// <summary>False if a rollback has not used the <c>-expect</c> that was typed.</summary>
+    public bool RepeatsExpect { get; set; } = true;
+
     public string Quote(string word) => ShellWord.Of(word);
 
     public string TagFlag(string tag, string filter) => TargetFlags.FlagOf(tag, filter);
@@ -28,8 +31,9 @@ internal sealed class NextCommands(FlagSet flags, string[] words) : INextCommand
 
     /// <summary>The rollback that has just failed. It must expect the same nodes again.</summary>
     /// <inheritdoc cref="Rollback"/>
-    public string SameRollback(string arguments) =>
-        $"serf rollback{Typed("rpc-addr", "rpc-auth-file", "sign", "expect")} {arguments}";
+    public string SameRollback(string arguments) => RepeatsExpect
+        ? $"serf rollback{Typed("rpc-addr", "rpc-auth-file", "sign", "expect")} {arguments}"
+        : Rollback(arguments);
 
     /// <param name="arguments">Any flags, the name and the version, ready for a shell.</param>
     public string Deploy(string arguments) => $"serf deploy{Typed("rpc-addr", "rpc-auth-file", "sign")} {arguments}";

@@ -1,0 +1,186 @@
+using System.Collections.Generic;
+using Serf.Cluster.History;
+using Serf.Cluster.Kept;
+using Serf.Cluster.Results;
+
+namespace Serf.Rollouts.Verdicts;
+
+// What to do after a failure. A command must help as things are, or the text says what must hold or be mended first.
+internal sealed partial class KeptVerdict
+{
+    private const string Repeat = "Mend the cause, and repeat the command";
+
+    // A repeat would be refused again, or would go on without the server that is down, and take the next one.
+    private bool MayRepeat => GoneDown.Count == 0 && (facts.Refusal.Length == 0 || facts.MayHaveChanged);
+
+    private List<ServerFailure> GoneDown =>
+        facts.End == RolloutEnd.Failed ? facts.Failures.FindAll(static one => one.HasGoneDown) : [];
+
+    // Why a plain repeat would not help.
+    private List<string> Diagnosis()
+    {
+        if (facts.End != RolloutEnd.Failed || facts.IsSuperseded)
+        {
+            return [];
+        }
+
+        if (GoneDown is [_, ..] down)
+        {
+            return [$"{facts.Label} may have taken down {NamesOf(down)}, and could do the same to the next server"];
+        }
+
+        if (facts.LooksLikeOutage)
+        {
+            return
+            [
+                "Several versions have failed in a row, which looks like an outage, as of a database",
+                "Mend that first: each further version that you try takes more servers out of service, even the last",
+            ];
+        }
+
+        // A terminal says so beside the command.
+        return facts.IsRollback && IsLog ? ["Mend the cause before you finish the rollback"] : [];
+    }
+
+    // How to go on if a server is to blame, and not the version.
+    private List<string> WaysPast()
+    {
+        if (facts is not { End: RolloutEnd.Failed, IsSuperseded: false, Failures: [_, ..], SoundCount: > 0 })
+        {
+            return [];
+        }
+
+        // The explanation of this stop names -expect itself.
+        if (NeedsForce || facts.Stop == StopReason.NoSuccessSinceFailure)
+        {
+            return [];
+        }
+
+        // The next server would probably be lost too.
+        if (GoneDown.Count > 0 || facts.LooksLikeOutage)
+        {
+            return [];
+        }
+
+        if (facts.WorksSomewhere)
+        {
+            return [$"To go on in spite of a broken node, add -expect={facts.SoundCount}"];
+        }
+
+        string names = NamesOf(facts.Failures);
+        if (facts.Failures.TrueForAll(static one => one.WasSick))
+        {
+            return [$"{names} had failed before too. To try {facts.Label} elsewhere, add -expect={facts.SoundCount}"];
+        }
+
+        // It has worked once. Only the user can tell whether it still does.
+        return facts.IsRollback
+            ? [$"If {facts.Label} works on the others, go on without {names}: add -expect={facts.SoundCount}"]
+            : [];
+    }
+
+    // A server that fails the rollback too will stop the next deploy. One that has passed it is not broken.
+    private List<string> WaysPastAfter(KeptVerdict back) =>
+        facts.Failures.Exists(one => back.Facts.FailureOn(one.Node) is not null) ? WaysPast() : [];
+
+    private List<string> Advice(bool rollsBack)
+    {
+        if (facts.IsSuperseded)
+        {
+            return ["Somebody has begun a later rollout; see 'serf kept'"];
+        }
+
+        if (facts.End == RolloutEnd.MayBeKept)
+        {
+            return ["If it is not kept, repeat the command"];
+        }
+
+        if (facts.IsKeyUnlisted && !facts.MayHaveChanged)
+        {
+            return ["Have your key added to run_signers, or repeat the command with -sign=KEY and a listed key"];
+        }
+
+        if (facts.IsRollback)
+        {
+            return [.. RollbackAdvice(), .. WayToKept()];
+        }
+
+        if (facts.Migration is { Report: not { IsSuccess: true } } migration)
+        {
+            List<string> others = facts.InheritsChanges ? WayBack("Another rollout has not finished. ") : [];
+            return [MigrationAdvice(migration.Report), .. others];
+        }
+
+        if (NeedsForce)
+        {
+            return rollsBack ? [] : [ForceAdvice];
+        }
+
+        if (!facts.IsRepeat && facts.Status?.Record is not null && (facts.MayHaveChanged || facts.InheritsChanges))
+        {
+            return WayBack("");
+        }
+
+        if (!MayRepeat)
+        {
+            return [];
+        }
+
+        return [facts.End == RolloutEnd.Failed ? Repeat : "To try again, repeat the command"];
+
+        List<string> WayBack(string reason) => !rollsBack && facts.Status?.Versions is [{ } kept, ..]
+            ? [$"{reason}To go back: {next.Rollback(ArgumentsOf(kept.Label))}"]
+            : [];
+    }
+
+    private static string MigrationAdvice(EventReport? report)
+    {
+        if (report is not { State: RunState.Ended })
+        {
+            return "-before may still run, or be half done. Check that, then deploy again";
+        }
+
+        bool isCutOff = report.LastResults.Exists(
+            static run => run.Kind is FailureKind.Stopped or FailureKind.Interrupted or FailureKind.NewAgent);
+        return isCutOff
+            ? "-before may be half done. Check that, then deploy again"
+            : "Mend the cause, then deploy again, which repeats -before";
+    }
+
+    private List<string> WayToKept()
+    {
+        if (facts is not { End: RolloutEnd.Failed, MayHaveChanged: true, Status.Versions: [{ } kept, ..] }
+            || kept.Content == facts.Content)
+        {
+            return [];
+        }
+
+        string condition = facts.LooksLikeOutage ? "After the outage" : $"If only {facts.Label} is to blame";
+        return [$"{kept.Label} is still kept. {condition}, go back: {next.Rollback(ArgumentsOf(kept.Label))}"];
+    }
+
+    private List<string> RollbackAdvice()
+    {
+        if (!MayRepeat)
+        {
+            return [];
+        }
+
+        if (facts is { End: RolloutEnd.Failed, MayHaveChanged: false, Failures: [_, ..] }
+            && facts.Failures.TrueForAll(static one => one.Event is null && !ServerFailure.IsRefusal(one.Report)))
+        {
+            return
+            [
+                $"No node has changed. If no live node has the files of {facts.Label}, start one that has them, "
+                + $"or deploy {facts.Label} again with its files",
+            ];
+        }
+
+        KeptStatus status = facts.Status!;
+        RememberedVersion? meant = status.Versions.Find(one => one.Content == facts.Content);
+        string command = next.SameRollback(ArgumentsOf(meant is null ? facts.Label : status.NameOf(meant)));
+        return IsLog || facts.End != RolloutEnd.Failed
+            ? ["To finish the rollback: " + command]
+            : ["Mend the cause, then finish: " + command];
+    }
+}
