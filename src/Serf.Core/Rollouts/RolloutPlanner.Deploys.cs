@@ -3,7 +3,6 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
-using Serf.Cluster.Turns;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 
@@ -43,8 +42,8 @@ internal sealed partial class RolloutPlanner
         // The nodes that go first may be broken.
         RpcMember member = Rest.OrderBy(GoesFirst).First().Member;
         string node = MemberSelection.NameOf(member);
-        EventTarget target =
-            EventTarget.Of([member.Name], [BeforeMark.Of(_options.Name)]).With(_options.Target.Command!);
+        EventTarget target = EventTarget.Of([member.Name], [BeforeFilter.Of(_options.Name, _options.Overlaps)])
+            .With(_options.Target.Command!);
         BeforeStep before = new(member, _options.Target.Files is { } files ? target.With(files) : target);
         _reporter.Detail($"Running -before on {node}");
         Before = before;

@@ -12,7 +12,8 @@ namespace Serf.Cluster.Handlers;
 
 /// <summary>
 /// Runs the commands of <c>serf run</c> (<c>docs/protocol/run.md</c>), as far as <see cref="CommandAdmission"/>
-/// allows. A command has no queue and no checkpoint, so nothing starts it later or again. On the handlers' thread.
+/// allows. A command has no checkpoint, so nothing starts it again, and only a migration waits for another command.
+/// On the handlers' thread.
 /// </summary>
 /// <param name="processes">Null if the host starts no commands.</param>
 /// <param name="kept">Returns the part that decides about deploys.</param>
@@ -21,6 +22,7 @@ internal sealed class CommandRunner(
     : RunLauncher<CommandRun>(observer, host, processes)
 {
     private readonly List<CommandRun> _runs = [];
+    private readonly MigrationQueue _migrations = new();
 
     // A request to stop can overtake its command. These are the hashes of the IDs: a signature does not cover the
     // Lamport time, so a member can send a copy under another ID that arrives first.
@@ -53,8 +55,16 @@ internal sealed class CommandRunner(
     public void Stop(EventId id, string signer)
     {
         string failure = FailureText.StoppedBy(signer);
-        if (_stopped.Add(id.Hash) && _runs.Find(one => one.Event.Id.Hash == id.Hash) is { } run
-            && !TrySkipFetch(run, failure))
+        if (!_stopped.Add(id.Hash) || _runs.Find(one => one.Event.Id.Hash == id.Hash) is not { } run)
+        {
+            return;
+        }
+
+        if (_migrations.IsWaiting(run))
+        {
+            FailUnstarted(run, FailureText.StoppedBeforeStart);
+        }
+        else if (!TrySkipFetch(run, failure))
         {
             CommandHost!.Stop(run, failure);
         }
@@ -64,8 +74,33 @@ internal sealed class CommandRunner(
     public void StopAll()
     {
         IsClosed = true;
+        _ = EndMigrationWaits();
         _runs.ForEach(run => CommandHost!.Stop(run, FailureText.Interrupted));
         Records.StopChecks();
+    }
+
+    /// <summary>Ends the waiting migrations that will not start any more.</summary>
+    /// <returns>When to call this again; <see cref="long.MaxValue"/> for never.</returns>
+    public long EndMigrationWaits()
+    {
+        if (_migrations.IsEmpty)
+        {
+            return long.MaxValue;
+        }
+
+        while ((IsClosed || Host.IsEnding) && _migrations.FindWaiting() is { } run)
+        {
+            GiveBack(run, run.RunningInvocation!);
+        }
+
+        // A migration must not start after its client has given up.
+        while (_migrations.FindOverdue(Host.Now) is { } run)
+        {
+            string timeout = GoDuration.ToText(TimeSpan.FromSeconds(run.Event.Command!.TimeoutSeconds));
+            FailUnstarted(run, $"not started within {timeout}, because another -before of this name was running");
+        }
+
+        return _migrations.Deadline;
     }
 
     public override void End()
@@ -157,8 +192,13 @@ internal sealed class CommandRunner(
 
     protected override void StartProgram(CommandRun script, HandlerInvocation invocation)
     {
-        Log(script, LogLevel.Info, "starting");
-        CommandHost!.Start(script, invocation);
+        if (_migrations.Add(script, Host.Now) is { } ahead)
+        {
+            Log(script, LogLevel.Info, $"waiting for the migration {ahead.Event.Id}");
+            return;
+        }
+
+        StartProcess(script, invocation);
     }
 
     protected override string FailureOfSave(string error) => FailureText.Refusal("cannot save the signature: " + error);
@@ -174,6 +214,33 @@ internal sealed class CommandRunner(
     // restart the same service.
     private static bool Excludes(CommandRun running, CommandRun next) =>
         running != next && running.IsRecorded && running.Event.IsDeploy == next.Event.IsDeploy;
+
+    private void StartProcess(CommandRun run, HandlerInvocation invocation)
+    {
+        Log(run, LogLevel.Info, "starting");
+        CommandHost!.Start(run, invocation);
+    }
+
+    private void StartNextMigration()
+    {
+        _ = EndMigrationWaits();
+        if (_migrations.TakeNext() is not { } run)
+        {
+            return;
+        }
+
+        // It was ready before its signature expired, and many migrations take longer than a signature lasts.
+        if (Gate!.RejectionOfSigner(run.Event, Host.WallTime) is { } rejection)
+        {
+            FailUnstarted(run, FailureText.Refusal(rejection));
+            return;
+        }
+
+        StartProcess(run, run.RunningInvocation!);
+    }
+
+    private void FailUnstarted(CommandRun run, string failure) =>
+        Complete(run, run.RunningInvocation!, new RunOutcome(failure) { IsFinal = true });
 
     private void Drop(CommandRun run, HandlerInvocation invocation, string reason)
     {
@@ -207,6 +274,12 @@ internal sealed class CommandRunner(
         }
 
         EndRun(run);
+
+        // The host may be going through its processes, so the next one starts outside this call.
+        if (_migrations.Remove(run) && !_migrations.IsEmpty)
+        {
+            Host.Post(StartNextMigration);
+        }
     }
 }
 

@@ -442,6 +442,7 @@ internal sealed class HandlerScheduler(
 
         GiveBackRemovedFetches();
         long next = Math.Min(ShareJobs(), Records.Advance());
+        next = Math.Min(next, Commands.EndMigrationWaits());
         if (!IsSerial)
         {
             next = Math.Min(next, MemberOrder.Advance(Host.Now));

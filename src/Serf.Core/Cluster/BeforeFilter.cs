@@ -1,0 +1,33 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>The filter that carries the deploy's name in a command of <c>-before</c>. Every node matches it.</summary>
+internal static class BeforeFilter
+{
+    private static ReadOnlySpan<byte> Prefix => "serf-before."u8;
+
+    // Earlier releases read only the filter's key, and match this expression like the usual one.
+    private static ReadOnlySpan<byte> Overlap => ".?"u8;
+
+    /// <param name="overlaps">The deploy waits for no other, and neither does its command on the node.</param>
+    public static KeyValuePair<ByteString, ByteString> Of(ByteString name, bool overlaps) =>
+        new(new([.. Prefix, .. name.Span]), ByteString.Copy(overlaps ? Overlap : ".*"u8));
+
+    /// <returns>The name of the deploy; null unless the event is such a command.</returns>
+    public static ByteString? NameIn(UserEvent userEvent)
+    {
+        if (userEvent is not { Role: EventRole.Command, Target.Filters: [{ } filter] }
+            || !filter.Key.Span.StartsWith(Prefix))
+        {
+            return null;
+        }
+
+        return ByteString.Copy(filter.Key.Span[Prefix.Length..]);
+    }
+
+    public static bool Overlaps(UserEvent before) =>
+        before is { Target.Filters: [{ } filter] } && filter.Value.Span.SequenceEqual(Overlap);
+}
