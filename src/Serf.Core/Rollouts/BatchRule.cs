@@ -243,7 +243,7 @@ internal sealed class BatchRule(RolloutOptions options, ServerTable servers)
     private List<ServerProgress> Taken()
     {
         ulong passedAt = servers.All.Max(static one => one.PassedAt);
-        return servers.Where(one => options.Keeps && TakenAt(one) >= passedAt);
+        return servers.Where(one => TakenAt(one) >= passedAt);
     }
 
     /// <param name="takeCountMax">How many more servers the version may take.</param>

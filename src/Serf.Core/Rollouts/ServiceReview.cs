@@ -95,16 +95,9 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
         return survey.Records[node].Accepted is not { } next || next.Event.Time <= last.Mark.Event.Time;
     }
 
-    /// <summary>See <see cref="SentBatch.Behind"/>. A command does not wait like that, but is refused.</summary>
-    public EventId? RunningEventOf(ServerProgress server)
-    {
-        if (options.IsCommand || server.Service != Service.OutOfService)
-        {
-            return null;
-        }
-
-        return survey.LastOf(server.Name) is { State: RecordState.Running } last ? last.Mark.Event : null;
-    }
+    /// <inheritdoc cref="SentBatch.Behind"/>
+    public EventId? RunningEventOf(ServerProgress server) =>
+        survey.LastOf(server.Name) is { State: RecordState.Running } last ? last.Mark.Event : null;
 
     public bool ShowsTag(string node) =>
         ShortLabel.LabelsOf(_version).Any(label => ShortLabel.Means(TagOf(node), label));

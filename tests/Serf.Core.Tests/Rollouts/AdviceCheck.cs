@@ -86,7 +86,7 @@ internal sealed class AdviceCheck(Func<ExampleFleet> prepare, string command)
     /// <returns>The command that the line names, as an example has it; null for none.</returns>
     private string? CommandIn(string line)
     {
-        if (Regex.Match(line, @"serf (rollback|deploy)(.*) app (v\d)$") is { Success: true, Groups: var words })
+        if (Regex.Match(line, @"serf (rollback|deploy)(.*) app (v\d)$") is { Success: true, Groups: { } words })
         {
             return (words[1].Value == "rollback" ? "rollback to=" : "sign ") + words[3].Value + words[2].Value;
         }

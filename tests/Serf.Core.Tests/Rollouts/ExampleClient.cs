@@ -199,6 +199,7 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
             FailureCountMax = NodeCount.Parse(line.Value("-failures") ?? ""),
             Pause = version.Details.Pause,
             Health = version.Details.Health,
+            Skip = line.Value("-skip")?.Split(',') ?? [],
             Overlaps = line.Has("-overlap"),
             EntryNode = _facts.EntryNode,
         };

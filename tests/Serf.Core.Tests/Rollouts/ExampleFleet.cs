@@ -100,6 +100,11 @@ internal sealed class ExampleFleet
     {
         switch (step)
         {
+            case ListMembersStep list when Nodes[0].Traits.Has("rejoins"):
+                list.Members = Members[..1];
+                list.NotReadyReason = "it has not joined";
+                Nodes[0].Traits = new([]);
+                break;
             case ListMembersStep list:
                 list.Members = Members;
                 break;
@@ -162,6 +167,11 @@ internal sealed class ExampleFleet
 
     private void Read(ReadStep read)
     {
+        if (read is { Purpose: ReadPurpose.LateResults, Waits: true })
+        {
+            Output.Add("wait for late results");
+        }
+
         if (read.TimeLimit is { } limit && _reports[read.Id].Values.Any(static one => one.State == RunState.Waiting))
         {
             Sleep(limit);

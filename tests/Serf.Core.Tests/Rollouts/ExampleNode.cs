@@ -47,12 +47,12 @@ internal sealed class ExampleNode(string name)
     {
         Release = Traits.Has("1.19") ? new(1, 19, 0) : ProgramRelease.Current,
         Lifetime = Traits.Has("ephemeral") ? NodeLifetime.Ephemeral : NodeLifetime.Lasting,
-        IsExpected = Traits.Has("down"),
+        IsExpected = Traits.Has("down") || Traits.Has("listed-down"),
     };
 
     public RecordAnswer Answer => new(ShownRecord)
     {
-        Version = _batch?.Keep is null || Traits.Has("1.21") ? 0 : ContentHash.OfVersion(_batch),
+        Version = _batch?.Keep is null || Traits.Has("1.21") ? 0 : ContentHash.OfVersion(Traits.Has("other-version") ? PlainEvent : _batch),
         Accepted = Traits.Has("has-accepted") && _record is { Mark: { } last } ? last with { Event = new(last.Event.Time + 1, 1) } : null,
     };
 
@@ -76,7 +76,8 @@ internal sealed class ExampleNode(string name)
 
     private bool HasTag => _record is { State: RecordState.Ok } or { IsUnchanged: true };
 
-    private MemberStatus Status => IsAlive ? MemberStatus.Alive : Traits.Has("left") ? MemberStatus.Left : MemberStatus.Failed;
+    private MemberStatus Status =>
+        IsAlive && !Traits.Has("listed-down") ? MemberStatus.Alive : Traits.Has("left") ? MemberStatus.Left : MemberStatus.Failed;
 
     private Tags Tags
     {
@@ -109,7 +110,8 @@ internal sealed class ExampleNode(string name)
 
     public TurnAnswer AnswerTurns(Instant now)
     {
-        if (now >= default(Instant) + TimeSpan.FromSeconds(1) && !Traits.Has("for-ever"))
+        TimeSpan time = TimeSpan.FromSeconds((long)Math.Max(Traits.Number("for"), 1));
+        if (now >= default(Instant) + time && !Traits.Has("for-ever"))
         {
             return new([]);
         }
@@ -178,7 +180,7 @@ internal sealed class ExampleNode(string name)
     {
         if (Traits.Value(key) is { } traits)
         {
-            Traits = new(traits.Split(','));
+            Traits = new(traits.Split('+'));
         }
     }
 
