@@ -16,6 +16,7 @@ public sealed class DeployWorldTests
         "outage: commands fail in a rollback", "outage: checks fail in a rollback", "outage: servers crash in a rollback",
         "outage: begins after a success", "outage: another name has failed everywhere", "outage: a lost server fails its check",
         "two servers: rollback beside a deploy", "turns: deploy takes the last server", "rollback: stopped by an earlier failure",
+        "advice: helps", "advice: needs a repair", "alarms: a first rollout outlives its servers",
     ];
 
     [Fact]

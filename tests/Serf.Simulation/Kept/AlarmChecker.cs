@@ -28,17 +28,30 @@ internal sealed class AlarmChecker(SimCluster cluster, List<KeptWorkload> names)
         names.ForEach(name => cluster.See(name.Difference() is null ? "alarms: converged" : "alarms: not converged"));
     }
 
+    /// <returns>The alarms that <c>serf top</c> shows through this agent.</returns>
+    public List<Alarm> Survey(SimAgent agent)
+    {
+        _ = TakeSummaries();
+        return AlarmsOn(agent);
+    }
+
     private static List<TurnClaim> ClaimsOf(SimAgent agent) =>
         agent.Host.Serf.AnswerTurns(agent.Now).Claims.ConvertAll(claim => claim with { Node = $"{agent.Host.Name}" });
 
-    private string? FindFault()
+    /// <returns>Whether all agents have answered.</returns>
+    private bool TakeSummaries()
     {
         List<SimAgent> agents = [.. cluster.Agents];
         _summaries.Clear();
         agents.ForEach(agent => agent.Enter(node => agent.Link.Results.Summarize(
             summary => _summaries[$"{node.Name}"] = NodeSummary.In([summary!.ToResult()])!)));
         cluster.Run(0.5);
-        if (_summaries.Count < agents.Count || !agents.SequenceEqual(cluster.Agents))
+        return _summaries.Count == agents.Count && agents.SequenceEqual(cluster.Agents);
+    }
+
+    private string? FindFault()
+    {
+        if (!TakeSummaries())
         {
             return "an agent gives no summary";
         }

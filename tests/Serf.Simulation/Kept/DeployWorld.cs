@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Everything;
 using Serf.Simulation.Faults;
@@ -12,8 +13,8 @@ namespace Serf.Simulation.Kept;
 
 /// <summary>
 /// A world with only kept names. In calm, where no excuse applies to the turns, names are deployed together, servers
-/// return together, a rollback meets sick servers, and people repeat their commands in an outage. Every fourth seed has
-/// two servers. Then the clients compete under some kinds of faults.
+/// return together, a rollback meets sick servers, and people repeat their commands in an outage, or follow the advice.
+/// Every fourth seed has two servers. Then the clients compete under some kinds of faults.
 /// </summary>
 internal sealed class DeployWorld(ulong seed, SortedDictionary<string, int> sights, ExcuseTally excuses, bool logs = false)
 {
@@ -38,9 +39,11 @@ internal sealed class DeployWorld(ulong seed, SortedDictionary<string, int> sigh
         Action outage = Random.Below(3) == 0 ? outages.PassLostServer : outages.RepeatInOutage;
         outage();
         AwaitRest();
+        outages.FollowAdvice();
+        AwaitRest();
         Action[] scenes = HasTwoServers
             ? [outages.RollBackBesideDeploy, outages.DeployToLastServer]
-            : [ReturnTogether, RollBackBesideSick, RollBackAfterEarlyFailure];
+            : [ReturnTogether, RollBackBesideSick, RollBackAfterEarlyFailure, RetireInFirstRollout];
         scenes[Random.Below(scenes.Length)]();
         AwaitRest();
         CompeteUnderFaults();
@@ -155,6 +158,36 @@ internal sealed class DeployWorld(ulong seed, SortedDictionary<string, int> sigh
         app.RollBack(entry);
         AwaitClients();
         Scenarios.Require(app.Subject.Releases.Count > count ? "a rollback guesses after a deploy that changed nothing" : null);
+    }
+
+    // No live server has had a batch, but they may run the name as a plain event.
+    private void RetireInFirstRollout()
+    {
+        KeptWorkload name = _names[^1];
+        name.Delete(_cluster.AnyAgent()!);
+        AwaitRest();
+        Instant begunAt = _cluster.World.Now;
+        _clients.IsOutage = true;
+        name.Failing.UnionWith(_cluster.Present);
+        name.Flags = static options => options with { BatchSize = new(1), FailureCountMax = null };
+        name.SendNew(_cluster.AnyAgent()!);
+        AwaitClients();
+        (_clients.IsOutage, name.Flags) = (false, null);
+        name.Failing.Clear();
+        if (_cluster.Agents.FirstOrDefault(one => ServiceLog.LastRunOf(one.Machine, name.Subject.Name)?.StartedAt > begunAt) is { } first)
+        {
+            first.Machine.IsRetired = true;
+            first.Terminate(leaves: true, static () => { });
+            _cluster.Run(10);
+        }
+
+        if (!name.Subject.IsDeploy)
+        {
+            _cluster.See("alarms: a first rollout outlives its servers");
+            name.SendPlain(_cluster.AnyAgent()!);
+        }
+
+        new AlarmChecker(_cluster, _names).Examine(outlastsDelay: true);
     }
 
     private void CompeteUnderFaults()

@@ -77,7 +77,10 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
         ulong serial = cluster.Present.Select(subject.SerialOn).DefaultIfEmpty().Max();
         if (subject.Find(serial) is not { } kept)
         {
-            Machine? changed = cluster.Present.FirstOrDefault(machine => runs.LastBatchOn(machine)?.Serial > serial);
+            // A first rollout stays unfinished when its machines retire. What the others have run is then not kept either.
+            List<Machine> reached = cluster.Machines.FindAll(machine => runs.LastBatchOn(machine)?.Serial > serial);
+            Machine? changed = cluster.Present.FirstOrDefault(
+                machine => reached.Contains(machine) || (reached.Count > 0 && ShowsRun(machine.Agent!)));
             return changed is null ? null : $"{changed} has a part of {subject}, which is not kept";
         }
 
@@ -86,8 +89,15 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
 
         // A batch can fail before it has a process, and a machine without its tag is out of service.
         bool Has(Machine machine) => LastRunsOn(machine) is [_, ..] last && last.TrueForAll(run => IsOf(run, kept) && HasVersion(run!))
-            && subject.TagOf(machine.Agent!).Length > 0 && !machine.Agent!.ShowsFailureOf(subject.Name);
+            && subject.TagOf(machine.Agent!).Length > 0 && !machine.Agent!.ShowsFailureOf(subject.Name) && !HasFailedCheck(machine);
     }
+
+    private bool ShowsRun(SimAgent agent) => subject.TagOf(agent).Length > 0 || agent.ShowsFailureOf(subject.Name);
+
+    // A repeat of the version runs only its check. A later batch without a check replaces that verdict.
+    private bool HasFailedCheck(Machine machine) =>
+        machine.Runs.FindLast(run => run.Event.Name == subject.Name) is { Invocation.IsCheck: true, HasSucceeded: false } check
+        && check.Event.Keep!.Serial >= runs.LastBatchOn(machine)?.Serial;
 
     private List<SimRun?> LastRunsOn(Machine machine) =>
         subject.InstallersOn(machine).ConvertAll(installer => subject.RunsOf(machine, installer).LastOrDefault());

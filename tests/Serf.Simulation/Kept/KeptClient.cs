@@ -5,6 +5,7 @@ using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Rollouts;
+using Serf.Rollouts.Verdicts;
 using Serf.Rpc.Protocol;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Rollouts;
@@ -36,6 +37,22 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
 
     /// <summary>Runs after its batches have failed, if it is still connected.</summary>
     public Action? OnFailed { get; set; }
+
+    /// <summary>Null if its flags are drawn at random.</summary>
+    public TypedCommand? Typed { get; set; }
+
+    /// <summary>The deploy whose <c>-auto-rollback</c> this is; null for none.</summary>
+    public KeptClient? Undoes { get; set; }
+
+    /// <summary>It has come to its batches, and exits with 1.</summary>
+    public bool HasFailed => Undoes is not null || _batches?.Failure is not null;
+
+    /// <summary>What its user would type to repeat it.</summary>
+    public TypedCommand Command => Typed ?? new(_release!.Details.IsRollback, _release.Label)
+    {
+        IsWhole = !_release.Details.IsRollback,
+        Expected = _release.Rollout.Options.Expectation is { IsShare: false } goal ? goal : null,
+    };
 
     /// <summary>Only users have the client's key, and only what they roll out is a release.</summary>
     public VersionChoice Choice => new(Planner.Status!, record => subject.Find(record.Keep!.Serial) is not null, this);
@@ -86,9 +103,25 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
         End(failure: null);
     });
 
+    /// <summary>The last lines of a client that <see cref="HasFailed"/>, as a log has them.</summary>
+    public List<string> VerdictLines() => Undoes is null ? Verdict()!.Lines() : Undoes.Verdict()!.LinesAfter(Verdict());
+
     void IProgressReporter.Progress(string text) => Agent.Note($"client of {subject}: {text}");
 
     void IProgressReporter.Hint(string text) => Agent.Note($"client of {subject}: {text}");
+
+    private KeptVerdict? Verdict()
+    {
+        if (_batches is null)
+        {
+            return null;
+        }
+
+        RolloutPlanner? begun = _batches.Planner is { IsPlanned: true } ? _batches.Planner : null;
+        bool isStopped = _batches.Refusal.Length > 0 || begun is null or { Stop.Reason: StopReason.Abandoned or StopReason.AgentLost };
+        RolloutFacts facts = RolloutFacts.Of(isStopped ? RolloutEnd.Stopped : RolloutEnd.Failed, Planner, begun);
+        return new(facts with { Refusal = _batches.Refusal }, Command, width: null);
+    }
 
     // The checkers know a step by its serial.
     private bool IsTaken(ulong serial) => subject.Find(serial) is not null || subject.Deletions.Contains(serial);

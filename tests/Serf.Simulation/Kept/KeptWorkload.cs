@@ -56,6 +56,8 @@ internal sealed class KeptWorkload : Workload
     /// <summary>Changes the flags that were drawn; null to leave them. No deploy has <c>-before</c> meanwhile.</summary>
     public Func<RolloutOptions, RolloutOptions>? Flags { get; set; }
 
+    public KeptClient LastClient => _clients[^1];
+
     private string Name => _subject.Name.ToString();
 
     public override void Equip(Machine machine)
@@ -155,6 +157,28 @@ internal sealed class KeptWorkload : Workload
         Build build = NewVersion();
         return agent => Start(agent, client => RollOut(client, build));
     }
+
+    /// <param name="command">A whole one without a version deploys a new version.</param>
+    public void Run(SimAgent agent, TypedCommand command) => Start(agent, client =>
+    {
+        client.Typed = command;
+        client.OnFailed = command.RollsBack ? () => RollBackAfter(client, client.Agent) : null;
+        if (command.IsRollback)
+        {
+            RollBack(client, command.Version);
+        }
+        else if (command.IsWhole)
+        {
+            KeptRelease? earlier = _subject.Releases.Find(one => one.Label == command.Version);
+            Build build = earlier is null ? NewVersion() : new(earlier.Version, earlier.Files);
+            client.Typed = command with { Version = KeptRelease.LabelOf(build.Version) };
+            RollOut(client, build, command.IsForced);
+        }
+        else
+        {
+            Repeat(client, client.Choice.ToRepeat(command.Version!, client.Planner.WithKeptFilters(EventTarget.Of([], []))));
+        }
+    });
 
     public void RollBack(SimAgent agent) => Start(agent, client => RollBack(client, name: null));
 
@@ -270,6 +294,19 @@ internal sealed class KeptWorkload : Workload
         }
     }
 
+    public void SendPlain(SimAgent agent)
+    {
+        byte[] payload = ByteString.FromText($"plain{++_plainCount}").Span.ToArray();
+        ByteString name = _subject.Name;
+        if (_subject.IsSigned)
+        {
+            SignedContent content = new(SignedKind.Event, name, default, payload);
+            name = SimSigner.Sign(content, agent.RightTime, TimeSpan.FromDays(1), SimSigner.Key).AddTo(name);
+        }
+
+        agent.Send(name, payload, coalesce: false, static (_, _) => { });
+    }
+
     public bool MayRunOn(Machine machine) =>
         KeptRelease.Selects(machine.Tags) && _subject.InstallersOn(machine).Count > 0;
 
@@ -284,6 +321,8 @@ internal sealed class KeptWorkload : Workload
         if (VersionChoice.AfterFailure(client.Planner.Status, failed.Planner.Target.Keep!.Serial, client) is { } name)
         {
             Cluster.See("deploy: rolled back by itself");
+            client.Undoes = failed;
+            client.Typed = failed.Typed is { } typed ? new(IsRollback: true, name) { Expected = typed.Expected } : null;
             RollBack(client, name);
         }
     });
@@ -295,19 +334,6 @@ internal sealed class KeptWorkload : Workload
             Cluster.See("kept: rolled back");
             Repeat(client, version);
         }
-    }
-
-    private void SendPlain(SimAgent agent)
-    {
-        byte[] payload = ByteString.FromText($"plain{++_plainCount}").Span.ToArray();
-        ByteString name = _subject.Name;
-        if (_subject.IsSigned)
-        {
-            SignedContent content = new(SignedKind.Event, name, default, payload);
-            name = SimSigner.Sign(content, agent.RightTime, TimeSpan.FromDays(1), SimSigner.Key).AddTo(name);
-        }
-
-        agent.Send(name, payload, coalesce: false, static (_, _) => { });
     }
 
     private void Start(SimAgent agent, Action<KeptClient> command)
@@ -351,6 +377,11 @@ internal sealed class KeptWorkload : Workload
     // The version's own batch, pause and check apply.
     private void Repeat(KeptClient client, WantedVersion version)
     {
+        if (client.Typed is { } typed)
+        {
+            version = version with { Details = version.Details with { IsForced = typed.IsForced } };
+        }
+
         SimVersion wanted = SimVersion.Of(_subject.Name, version.Payload, version.Details);
         KeptRelease? earlier = _subject.Releases.Find(one => one.Rollout.Version == wanted);
         Scenarios.Require(earlier is null ? $"a client signs a version of {Name} that no user has rolled out" : null);
@@ -380,6 +411,15 @@ internal sealed class KeptWorkload : Workload
         client.RollOut(version, target =>
         {
             RolloutOptions options = flags with { Target = target, HasBefore = client.Planner.Before.Length > 0 };
+            if (client.Typed is { } typed)
+            {
+                options = options with
+                {
+                    Expectation = typed.Expected ?? KeptPlanner.Expectation,
+                    KeptExpectation = KeptPlanner.GuardOf(hasBatchFlag: false, typed.Expected),
+                };
+            }
+
             SentRollout rollout = build.IsBroken
                 ? new(options) { IsSigned = _subject.IsSigned, FailingRuns = 1 }
                 : _rollouts.DrawPrograms(options, _subject.IsSigned);

@@ -16,6 +16,7 @@ namespace Serf.Simulation.Kept;
 internal sealed class OutageScenes(SimCluster cluster, RolloutClients clients, KeptWorkload app, KeptWorkload config)
     : AgentObserver
 {
+    private readonly AdviceChecker _advice = new(cluster, clients.Log, app);
     private Action<SimRun>? _fault;
 
     private SimRandom Random => cluster.Random;
@@ -65,6 +66,7 @@ internal sealed class OutageScenes(SimCluster cluster, RolloutClients clients, K
             }
         }
 
+        _advice.Follow(FailureScope.Everything);
         Recover();
     }
 
@@ -101,6 +103,38 @@ internal sealed class OutageScenes(SimCluster cluster, RolloutClients clients, K
         }
 
         ProgressChecker.Await(cluster, clients.Log, app.Subject.Name, app.UnfinishedClient);
+        _advice.Follow(FailureScope.Server);
+        Recover();
+    }
+
+    /// <summary>A command fails for one version, for one server or for all, and its user does as the texts say.</summary>
+    public void FollowAdvice()
+    {
+        string before = Prepare(batchSize: 1);
+        string kept = app.Subject.TagOf(Entry);
+        Action<SimRun>[] failures = [FailCommand, FailCheck, FailCheck, Crash];
+        Action<SimRun> fail = failures[Random.Below(failures.Length)];
+        FailureScope scope = (FailureScope)Random.Below(3);
+        Action<SimRun> fault = On(app, scope == FailureScope.Server ? [Entry.Machine] : [.. cluster.Present], fail);
+        _fault = run =>
+        {
+            if (scope != FailureScope.Version || SimVersion.Of(run.Event).Label != kept)
+            {
+                fault(run);
+            }
+        };
+        TypedCommand deploy = new(IsRollback: false, Version: null) { IsWhole = true };
+        TypedCommand[] commands =
+            [deploy, deploy with { RollsBack = true }, deploy with { Version = kept }, new(IsRollback: true, before)];
+        for (int count = 0; count < 2 && cluster.AnyAgent() is { } agent; count++)
+        {
+            TypedCommand command = commands[Random.Below(commands.Length)];
+            agent.Note($"advice: the scope is {scope} for {command}");
+            app.Run(agent, command);
+            AwaitClients();
+            _advice.Follow(scope);
+        }
+
         Recover();
     }
 

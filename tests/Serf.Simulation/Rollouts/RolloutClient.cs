@@ -45,6 +45,9 @@ internal sealed class RolloutClient : IRolloutReporter
     /// <summary>Null for the exit code 0.</summary>
     public string? Failure { get; private set; }
 
+    /// <summary>Why the planner has refused it; empty if it has not.</summary>
+    public string Refusal { get; private set; } = "";
+
     /// <summary>The record is to follow, so the client holds its claim until <see cref="Close"/>.</summary>
     public bool MayKeep { get; private set; }
 
@@ -121,7 +124,8 @@ internal sealed class RolloutClient : IRolloutReporter
         catch (RolloutRefusedException refusal)
         {
             Cluster.See(refusal.IsOutdated ? "rollout: too late to resume" : "rollout: refused");
-            End(refusal.Message);
+            Refusal = refusal.Message;
+            End(Refusal);
             return;
         }
 

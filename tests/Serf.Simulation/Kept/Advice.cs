@@ -1,0 +1,59 @@
+using System;
+using System.Collections.Generic;
+using System.Text.RegularExpressions;
+
+namespace Serf.Simulation.Kept;
+
+/// <summary>A command that a verdict or an alarm names, read from the text as a user reads it.</summary>
+/// <param name="NeedsRepair">The text says what to mend first.</param>
+internal sealed partial record Advice(string Text, TypedCommand Command, bool NeedsRepair)
+{
+    [GeneratedRegex(@"serf (deploy|rollback)( [-=\w]+)+")]
+    private static partial Regex WholeCommand { get; }
+
+    [GeneratedRegex(@"add (-expect=\w+)")]
+    private static partial Regex AddedFlag { get; }
+
+    [GeneratedRegex("^Mend |After the outage")]
+    private static partial Regex Repair { get; }
+
+    [GeneratedRegex("is not to blame|works on the others|in spite of a broken node")]
+    private static partial Regex ServerCondition { get; }
+
+    /// <param name="lines">Of one verdict, or the remedy of one alarm.</param>
+    /// <param name="failed">The command that a repeat means.</param>
+    public static IEnumerable<Advice> In(List<string> lines, string name, TypedCommand failed)
+    {
+        foreach (string line in lines)
+        {
+            // In a log, the repair before the end of a rollback has its own line.
+            bool needsRepair = Repair.IsMatch(line)
+                || (line.StartsWith("To finish", StringComparison.Ordinal) && lines.Exists(Repair.IsMatch));
+            foreach (Match command in WholeCommand.Matches(line))
+            {
+                yield return new(line, TypedCommand.Parse(command.Value, name), needsRepair);
+            }
+
+            if (AddedFlag.Match(line) is { Success: true } flag)
+            {
+                yield return new(line, failed.With(flag.Groups[1].Value), needsRepair);
+            }
+
+            if (line.Contains("repeat the command", StringComparison.Ordinal))
+            {
+                yield return new(line, failed, needsRepair);
+            }
+        }
+    }
+
+    /// <summary>Any condition that the text states is true.</summary>
+    public bool AppliesTo(FailureScope scope)
+    {
+        if (ServerCondition.IsMatch(Text))
+        {
+            return scope == FailureScope.Server;
+        }
+
+        return scope == FailureScope.Version || !Text.Contains("If only", StringComparison.Ordinal);
+    }
+}
