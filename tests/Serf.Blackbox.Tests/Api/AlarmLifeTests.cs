@@ -103,7 +103,7 @@ public sealed class AlarmLifeTests : DeployCluster
     }
 
     [Fact]
-    public void A_failed_check_of_the_installed_version_leaves_no_alarm()
+    public void A_failed_check_of_the_installed_version_is_an_alarm_until_it_passes()
     {
         (_web1, _web2) = (Scraped("web1"), Scraped("web2"));
         Ship(_web1, "v1", Check, "-check-timeout=3s");
@@ -111,6 +111,29 @@ public sealed class AlarmLifeTests : DeployCluster
 
         Fail("deploy", "app", "v1");
 
+        const string Remedy = "serf deploy -force app v1";
+        AwaitAlarm(new(_ => { }, "app v1 failed on web2", Failed, Remedy));
+        Assert.Contains(Remedy, _web1.Cli("top").Error, StringComparison.Ordinal);
+        _mend!();
+        Machine.Succeed(Anna(_web1, Remedy.Split(' ')[1..]));
+        AwaitCalm();
+    }
+
+    [Fact]
+    public void A_batch_whose_client_is_gone_is_an_alarm_before_its_check_times_out()
+    {
+        (_web1, _web2) = (Scraped("web1"), Scraped("web2"));
+        Ship(_web1, "v1");
+        Break("sick-web2-v2");
+        SerfProcess client = BeginAs("anna", _web1, Words("v2", [Web, "-batch=1", Check, "-check-timeout=1h"]));
+        AwaitRun("web2", "v2");
+        Assert.Empty(AlarmsOn(_web2));
+
+        client.Send(Signal.Kill);
+
+        string advice = AwaitAlarm(new(_ => { }, "app v1 is missing on web2", Missing, "serf rollback app", "v2 has not passed"));
+        Assert.DoesNotMatch(@"(?m)^serf_rollout_running\S* 1", Get(_web1, "/metrics") + Get(_web2, "/metrics"));
+        Machine.Succeed(Anna(_web1, advice.Split(' ')[1..]));
         AwaitCalm();
     }
 

@@ -58,7 +58,12 @@ internal sealed class AlarmRules(
             [.. _kept.Where(static status => !status.IsDeleted).SelectMany(status => VersionsOf(status).Notices)];
         List<ByteString> stopped =
             Turns.Stopped.FindAll(name => !notices.Exists(one => one.Kind == Alarm.Trial && one.Name == $"{name}"));
-        return new(Apply(), unanswered) { Turns = Turns with { Stopped = stopped }, Notices = notices };
+        List<Alarm> alarms = Apply();
+        return new(alarms, unanswered)
+        {
+            Turns = Turns with { Stopped = stopped },
+            Notices = notices.ConvertAll(notice => KeptNotices.AgreeWith(alarms, notice)),
+        };
     }
 
     public List<Alarm> FailedBatches() => [.. _runs.SelectMany(runs => FailedRollouts([.. runs]))];
@@ -141,7 +146,8 @@ internal sealed class AlarmRules(
         // A deploy that is stopped leaves its node without a version.
         if (record.Mark.Origin == RunOrigin.Kept)
         {
-            return VersionsOf(record.Key)?.Differs(run.Node) ?? true;
+            return VersionsOf(record.Key) is not { } versions
+                || versions.Differs(run.Node) || versions.HasFailedCheck(run.Node);
         }
 
         // The node is not meant to run it any more, and no run could end the alarm.

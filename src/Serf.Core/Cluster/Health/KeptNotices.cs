@@ -6,7 +6,7 @@ using Serf.Primitives.Text;
 
 namespace Serf.Cluster.Health;
 
-/// <summary>What is worth knowing of a kept name, but is no alarm (<c>docs/protocol/alarms.md#notices</c>).</summary>
+/// <summary>What is worth knowing of a kept name, beside its alarms (<c>docs/protocol/alarms.md#notices</c>).</summary>
 internal static class KeptNotices
 {
     /// <returns>Null unless a live node has the version of this trial.</returns>
@@ -63,6 +63,18 @@ internal static class KeptNotices
     {
         string text = $"{status.Name} {status.Versions[0].Label} has not passed its last check on {NameList.Of(nodes)}";
         return Notice(Alarm.Check, status, text, Remedies.OfFailedCheck(status)) with { Nodes = nodes };
+    }
+
+    /// <summary>A notice knows only the tags. It must not advise a repeat if the alarm knows better.</summary>
+    public static Alarm AgreeWith(List<Alarm> alarms, Alarm notice)
+    {
+        if (!notice.Remedy.StartsWith(Remedies.RepeatOrRun, StringComparison.Ordinal))
+        {
+            return notice;
+        }
+
+        Alarm? failure = alarms.Find(one => one is { Kind: Alarm.Rollout, Remedy: not "" } && one.Name == notice.Name);
+        return failure is null ? notice : notice with { Remedy = failure.Remedy };
     }
 
     /// <summary>Scripts know one text for a trial, and for a stopped deploy that can be finished like one.</summary>

@@ -23,7 +23,10 @@ internal sealed class OwnAlarmRules(
     private readonly AlarmRules _rules =
         new(members, new(StringComparer.Ordinal) { [$"{self.Name}"] = summary }, kept, mayHandle, now)
         {
-            Turns = new(claims.ConvertAll(claim => claim with { Node = $"{self.Name}" }), []),
+            Turns = new(claims.ConvertAll(claim => claim with { Node = $"{self.Name}" }), [])
+            {
+                WithoutClient = SlowNames(summary, members),
+            },
         };
 
     /// <summary>On the node's thread.</summary>
@@ -60,6 +63,20 @@ internal sealed class OwnAlarmRules(
             Lacking = [.. kept.Where(IsLacking).Select(static status => $"{status.Name}")],
             OnceEnds = summary.OnceEnds,
         };
+    }
+
+    // This node cannot see the clients of other agents. So after a minute, its batch no longer counts as a sign of one.
+    // If there is a client, its own agent reports the rollout as running, which holds the alert back.
+    private static List<ByteString> SlowNames(NodeSummary own, List<MemberInfo> cluster)
+    {
+        // Such an agent does not report its clients.
+        if (cluster.Exists(static one => one.Status == MemberStatus.Alive && !one.Release.TakesTurns))
+        {
+            return [];
+        }
+
+        return own.Records.FindAll(static record => record.IsSlow)
+            .ConvertAll(static record => RecordProbe.NameOf(record.Key));
     }
 
     private static string NameOf(ByteString key) => $"{RecordProbe.NameOf(key)}";

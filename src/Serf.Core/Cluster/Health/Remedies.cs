@@ -13,6 +13,7 @@ namespace Serf.Cluster.Health;
 internal static class Remedies
 {
     public const string Repeat = "Mend the cause, and repeat its command";
+    public const string RepeatOrRun = "Repeat its command, or run: ";
     public const string Finish = "Finish: ";
     public const string Wait = "It ends when the catch-up has finished. To see what runs and who waits: serf kept";
 
@@ -50,19 +51,18 @@ internal static class Remedies
     public static string OfTrial(KeptStatus status, string version) =>
         $"{Finish}serf deploy {NameOf(status)} {Word(version, "VERSION")}    Undo: {Undo(status)}";
 
-    public static string OfUnfinished(KeptStatus status) => $"Repeat its command, or run: {Undo(status)}";
+    public static string OfUnfinished(KeptStatus status) => RepeatOrRun + Undo(status);
 
     /// <summary>For a version that has failed, and is not kept.</summary>
-    public static string OfAttempt(KeptStatus status)
-    {
-        if (status.IsUnfinished || status.Record is null)
-        {
-            return OfUnfinished(status);
-        }
+    public static string OfAttempt(KeptStatus status) => $"{Repeat}. To give it up: {Undo(status)}";
 
-        // No node has changed, so a rollback without a version would be refused.
-        return $"{Repeat}. To give it up: serf rollback {KeptVersionOf(status)}";
-    }
+    /// <summary>The version may have taken these nodes down, and a repeat would take the next.</summary>
+    public static string OfLostNodes(KeptStatus status, List<string> nodes) =>
+        $"Find out what has taken {NameList.Of(nodes)} down. To give the rollout up: {Undo(status)}";
+
+    /// <summary>For a node on which a rollback to the kept version has failed.</summary>
+    public static string OfFailedReturn(KeptStatus status) =>
+        $"Mend the cause, and run: serf rollback {KeptVersionOf(status)}";
 
     public static string OfStoppedAttempt(KeptStatus status) =>
         $"Check that, then repeat its command. To give it up: serf rollback {KeptVersionOf(status)}";
@@ -101,15 +101,23 @@ internal static class Remedies
             KeptNode.Stranded => "Repeat the command of the kept version",
             KeptNode.Pending when node.Version == ShortLabel.Unknown => $"Remove or shorten tags of {node.Name}",
             _ when status.LacksFiles => "Start a node that has its files, or repeat its command with them",
-            KeptNode.Failed when IsRepeatedByRollback(status.Record) =>
-                $"Mend the cause, and run: serf rollback {KeptVersionOf(status)}",
+            KeptNode.Failed when IsRepeatedByRollback(status.Record) => OfFailedReturn(status),
             KeptNode.Failed => $"Mend the cause, and run: {install}",
             _ => $"To install it: {install}",
         };
     }
 
-    private static string Undo(KeptStatus status) =>
-        $"serf {(status.Record is null ? "kept -delete" : "rollback")} {NameOf(status)}";
+    private static string Undo(KeptStatus status)
+    {
+        if (status.Versions is not [{ } kept, ..])
+        {
+            return $"serf kept -delete {NameOf(status)}";
+        }
+
+        // Otherwise a rollback without a version would repeat a failed rollback, or be refused.
+        bool leadsToKept = status.IsUnfinished && status.UndoSerial == kept.Serial;
+        return $"serf rollback {(leadsToKept ? NameOf(status) : KeptVersionOf(status))}";
+    }
 
     private static string NameOf(KeptStatus status) => Word($"{status.Name}", "NAME");
 

@@ -11,6 +11,9 @@ internal sealed record TurnReport(List<TurnClaim> Claims, List<ByteString> Stopp
 {
     public static TurnReport Empty => new([], []);
 
+    /// <summary>The kept names that have no client. A repeat of the kept version never counts as unfinished.</summary>
+    public List<ByteString> WithoutClient { get; init; } = [];
+
     /// <param name="agents">The live members that can have clients.</param>
     /// <param name="before">From before the survey's last round.</param>
     /// <param name="after">From after it.</param>
@@ -24,7 +27,7 @@ internal sealed record TurnReport(List<TurnClaim> Claims, List<ByteString> Stopp
             return report;
         }
 
-        foreach (KeptStatus status in after.FindAll(one => one.IsUnfinished && !report.HasClient(one.Name)))
+        foreach (KeptStatus status in after.FindAll(one => !report.HasClient(one.Name)))
         {
             // The client's own agent may be in the restart that its batch has caused.
             if (status.History is [{ Record.Details.Health.AwaitsReturn: true }, ..]
@@ -34,7 +37,14 @@ internal sealed record TurnReport(List<TurnClaim> Claims, List<ByteString> Stopp
             }
 
             // A rollout that has begun during the round may be missing from the answers.
-            if (before.Exists(one => one.Name == status.Name && one.Serial == status.Serial && one.IsUnfinished))
+            KeptStatus? earlier = before.Find(one => one.Name == status.Name && one.Serial == status.Serial);
+            if (earlier?.IsUnfinished != status.IsUnfinished)
+            {
+                continue;
+            }
+
+            report.WithoutClient.Add(status.Name);
+            if (status.IsUnfinished)
             {
                 report.Stopped.Add(status.Name);
             }
@@ -44,6 +54,8 @@ internal sealed record TurnReport(List<TurnClaim> Claims, List<ByteString> Stopp
     }
 
     public bool HasClient(ByteString name) => Claims.Exists(claim => !claim.IsOfServer && claim.IsFor(name));
+
+    public bool LacksClient(ByteString name) => !HasClient(name) && WithoutClient.Exists(one => one == name);
 
     public bool HasStopped(KeptStatus status) => status.IsUnfinished && Stopped.Exists(name => name == status.Name);
 }

@@ -37,12 +37,14 @@ internal sealed class VersionAlarms(
         }
 
         // The clients of earlier releases hold no claim.
-        return status.IsUnfinished && _trial is null
-            && summaries.Keys.Any(node => RecordOf(node) is { IsRecent: true, Mark.Origin: not RunOrigin.CatchUp });
+        return status.IsUnfinished && _trial is null && summaries.Keys.Any(HasRecentBatch);
     }
 
     /// <summary>The node is alive and selected, and does not show the kept version.</summary>
     public bool Differs(string node) => status.Nodes.Exists(one => one.Name == node && Differs(one));
+
+    /// <summary>The node shows the kept version, but has failed its check when that was deployed again.</summary>
+    public bool HasFailedCheck(string node) => status.Nodes.Exists(one => one.Name == node && HasFailedCheck(one));
 
     /// <summary>What this rollout has failed to install is still wanted, and still missing.</summary>
     public bool IsOpen(FailedRollout rollout)
@@ -118,18 +120,37 @@ internal sealed class VersionAlarms(
     }
 
     /// <param name="rollout">It <see cref="IsOpen"/>.</param>
-    public string RemedyFor(FailedRollout rollout) =>
-        IsOfKeptVersion(rollout) ? RemedyFor(rollout.Nodes) : Remedies.OfAttempt(status);
+    public string RemedyFor(FailedRollout rollout)
+    {
+        if (IsOfKeptVersion(rollout))
+        {
+            return RemedyFor(rollout.Nodes);
+        }
 
-    /// <param name="names">At least one of them differs.</param>
+        List<string> down = rollout.Nodes.FindAll(
+            node => members.Exists(member => $"{member.Name}" == node && member.Status != MemberStatus.Alive));
+        return down.Count > 0 ? Remedies.OfLostNodes(status, down) : Remedies.OfAttempt(status);
+    }
+
+    /// <param name="names">At least one of them differs, or has failed its check.</param>
     public string RemedyFor(List<string> names)
     {
         List<KeptNode> nodes = status.Nodes.FindAll(node => Differs(node) && names.Contains(node.Name));
+        if (nodes.Count == 0)
+        {
+            return Remedies.OfFailedCheck(status);
+        }
 
         // The others may wait for this one.
         if (status.Record is { IsDeploy: true } && nodes.Find(IsInstalling) is { } busy)
         {
             return Remedies.OfInstallation(status, RecordOf(busy.Name)!.Mark.Event);
+        }
+
+        // The way back has been tried.
+        if (status.IsUnfinished && nodes.Exists(HasFailedKeptVersion))
+        {
+            return Remedies.OfFailedReturn(status);
         }
 
         KeptNode? idle = nodes.Find(node => node.State == KeptNode.Failed || ClaimOf(node) is null);
@@ -180,6 +201,23 @@ internal sealed class VersionAlarms(
         && RecordOf(node.Name) is { } record && HasKeptLabel(record.Label)
         && record.Failure.StartsWith(HealthWait.NotPassed, StringComparison.Ordinal);
 
+    private bool HasFailedKeptVersion(KeptNode node) => RecordOf(node.Name) is { State: RecordState.Failed } record
+        && HasKeptLabel(record.Label)
+        && record.Mark.Content == ContentHash.Of(status.Record!.Files, status.Record.Payload);
+
+    private bool HasRecentBatch(string node)
+    {
+        if (RecordOf(node) is not { IsRecent: true, Mark.Origin: not RunOrigin.CatchUp } record)
+        {
+            return false;
+        }
+
+        return record.State == RecordState.Ok || !HasLostClient(record.Mark);
+    }
+
+    // Its server is out of service, and nobody will act on its verdict.
+    private bool HasLostClient(RunMark run) => run.Origin == RunOrigin.Kept && turns.LacksClient(status.Name);
+
     private bool IsAboutToChange(RecordSummary recent)
     {
         if (recent.State != RecordState.Ok)
@@ -191,8 +229,8 @@ internal sealed class VersionAlarms(
         return recent.Mark.Origin != RunOrigin.Kept || HasKeptLabel(recent.Label);
     }
 
-    // A catch-up, or a batch without which a version was kept, counts as missing until it has succeeded.
-    private bool IsUnwatched(RunMark run) => run.Origin == RunOrigin.CatchUp
+    // A catch-up, or a batch that no client waits for, counts as missing until it has succeeded.
+    private bool IsUnwatched(RunMark run) => run.Origin == RunOrigin.CatchUp || HasLostClient(run)
         || (run.Origin == RunOrigin.Kept && run.Rollout.Time <= status.Record?.Details?.LamportTime);
 
     private RecordSummary? RecordOf(string node) =>
@@ -221,6 +259,8 @@ internal sealed class VersionAlarms(
             KeptNode.Failed => "the last run has failed" + files,
             KeptNode.Unsupported or KeptNode.NoHandler or KeptNode.Refused or KeptNode.Stranded => node.Reason,
             _ when IsInstalling(node) => "still installing",
+            _ when RecordOf(node.Name) is { State: RecordState.Unchecked } record && HasLostClient(record.Mark) =>
+                $"{record.Label} has not passed its check yet",
             KeptNode.Pending => "no version" + wait,
             _ => $"version {node.Version}{wait}",
         };

@@ -7,6 +7,7 @@ using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cli.Top;
+using Serf.Cluster.Health;
 using Serf.Host;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -83,7 +84,21 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
         context.Output.Write(isJson
             ? Json(state) + "\n"
             : string.Concat(TopLayout.Draw(state, now, isForScript: true).ConvertAll(static row => row.Text + "\n")));
+        if (!isJson)
+        {
+            PrintRemedies(context, state.Alarms?.Alarms ?? []);
+        }
+
         return 0;
+    }
+
+    // Scripts read the rows, so these go to stderr.
+    private static void PrintRemedies(CliContext context, List<Alarm> alarms)
+    {
+        foreach (Alarm alarm in alarms.FindAll(static one => one.Remedy.Length > 0))
+        {
+            Hint.Write(context, VisibleText.Of($"{alarm.Text}. {alarm.Remedy}"));
+        }
     }
 
     // An agent closes the connection after a command that it does not know, so try the commands first.

@@ -73,7 +73,8 @@ internal static class KeptList
             ? KeptNotices.OfTrial(status, PassedTrial.Of(tried.Record))
             : report.Notices.Find(one => one.Kind == Alarm.Trial && one.Name == $"{status.Name}");
         List<Alarm> checks = report.Notices.FindAll(one => one.Kind == Alarm.Check && one.Name == $"{status.Name}");
-        return [.. KeptNotices.Of(status, report.Turns, status.IsUniform ? null : trial), .. checks];
+        IEnumerable<Alarm> notices = KeptNotices.Of(status, report.Turns, status.IsUniform ? null : trial);
+        return [.. notices.Select(notice => KeptNotices.AgreeWith(report.Alarms, notice)), .. checks];
     }
 
     /// <returns>The alarms and notices of a name. Those with the same remedy share a line.</returns>

@@ -184,6 +184,59 @@ public sealed class AlarmRulesTests
     }
 
     [Fact]
+    public void A_failed_check_of_the_kept_version_is_an_alarm_until_it_passes()
+    {
+        Node("web1", KeptBatch(1, RecordState.Failed) with { Failure = HealthWait.NotPassed });
+        KeepV1(isUnfinished: false, new KeptNode("web1", KeptNode.Current, "v1"));
+        Assert.Equal("To install it again: serf deploy -force deploy v1", Assert.Single(Report().Alarms).Remedy);
+
+        _summaries["web1"].Records[0] = KeptBatch(1, RecordState.Ok);
+        Assert.Empty(Alarms());
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_batch_is_in_progress_only_until_its_client_is_known_to_be_gone(bool isUnfinished)
+    {
+        Node("web1", KeptBatch(2, RecordState.Unchecked) with { IsRecent = true });
+        KeepV1(isUnfinished, new KeptNode("web1", KeptNode.Pending, ""));
+        Assert.Empty(Alarms());
+
+        _turns.WithoutClient.Add(_deploy);
+        Assert.Equal(["deploy v1 is missing on web1|web1: v2 has not passed its check yet"], Alarms());
+    }
+
+    [Theory]
+    [InlineData(2, 1, "Repeat its command, or run: serf rollback deploy")]
+    [InlineData(2, 0, "Repeat its command, or run: serf rollback deploy v1")]
+    [InlineData(1, 1, "Mend the cause, and run: serf rollback deploy v1")]
+    public void The_alarm_and_the_notice_of_a_failure_lead_to_the_kept_version(ulong failed, ulong undoSerial, string remedy)
+    {
+        Node("web1", KeptBatch(failed, RecordState.Failed));
+        KeepV1(isUnfinished: true, new KeptNode("web1", KeptNode.Failed, ""));
+        _kept[0] = _kept[0] with { UndoSerial = undoSerial };
+        _turns.Stopped.Add(_deploy);
+
+        Assert.Equal(remedy, Assert.Single(Report().Alarms).Remedy);
+        Assert.Equal(remedy, Assert.Single(Report().Notices).Remedy);
+    }
+
+    [Theory]
+    [InlineData(true, "Find out what has taken web1 down. To give the rollout up: serf rollback deploy v1")]
+    [InlineData(false, "Mend the cause, and repeat its command. To give it up: serf rollback deploy v1")]
+    public void A_node_that_has_gone_down_or_refused_its_batch_needs_more_than_a_repeat(bool isDown, string remedy)
+    {
+        Node("web1");
+        Node("web2");
+        _members[0] = _members[0] with { Status = isDown ? MemberStatus.Failed : MemberStatus.Alive };
+        _summaries["web2"].FailedRollouts.Add(Refused(2) with { IsKept = true });
+        KeepV1(isUnfinished: true, new KeptNode("web1", isDown ? KeptNode.Down : KeptNode.Current, "v1"));
+
+        Assert.Equal(remedy, Assert.Single(Report().Alarms).Remedy);
+    }
+
+    [Fact]
     public void A_trial_does_not_hide_a_catch_up_that_hangs()
     {
         Node("web1", Batch(2) with { IsRecent = true, Mark = Batch(2).Mark with { Origin = RunOrigin.Kept } });
@@ -234,7 +287,7 @@ public sealed class AlarmRulesTests
         Node("web3");
         _members[2] = _members[2] with { Since = Now - 1000 };
         _kept.Add(new(
-            _deploy, 1, IsUnfinished: true, [new(new UserEvent(1, _deploy, "v1"u8.ToArray(), false), "")], "",
+            _deploy, 1, IsUnfinished: true, [new(RecordOf("v1"), "")], "",
             [new("web1", KeptNode.Current, "v1"), new("web2", KeptNode.Differs, "v2"), new("web3", KeptNode.Pending, "")]));
 
         Assert.Equal(["deploy v1 is missing on web2|web2: version v2"], Alarms());
@@ -247,7 +300,7 @@ public sealed class AlarmRulesTests
     public void A_server_that_waits_for_its_turn_lacks_the_version()
     {
         _kept.Add(new(
-            _deploy, 1, IsUnfinished: true, [new(new UserEvent(1, _deploy, "v2"u8.ToArray(), false), "")], "",
+            _deploy, 1, IsUnfinished: true, [new(RecordOf("v2"), "")], "",
             [new("web1", KeptNode.Differs, "v1"), new("web2", KeptNode.Differs, "v1"), new("web3", KeptNode.Failed, "")]));
         TurnClaim claim = new(TurnKind.KeptEvent, _deploy, "v2", TurnStage.Waiting) { IsOfServer = true };
 
@@ -312,6 +365,16 @@ public sealed class AlarmRulesTests
             Filters = EventTarget.Of([], [new(ByteString.FromText("role"), ByteString.FromText("web"))]).Bytes,
         };
 
+    private static RecordSummary KeptBatch(ulong version, RecordState state)
+    {
+        ulong content = ContentHash.Of(null, ByteString.FromText($"v{version}").Span.ToArray());
+        RecordSummary batch = Batch(version);
+        return batch with { State = state, Mark = batch.Mark with { Origin = RunOrigin.Kept, Content = content } };
+    }
+
+    private static UserEvent RecordOf(string label) => new(
+        1, EventTarget.Of([], []).With(new KeepMark(KeepStep.Record, 1)).AddTo(_deploy), ByteString.FromText(label).Span.ToArray(), false);
+
     private static FailedRollout Refused(ulong version) => new(
         _deploy, new(10 * version, 2), new(10 * version, 1), IsKept: false, $"v{version}", "web1: refused", ["web1"]);
 
@@ -331,6 +394,7 @@ public sealed class AlarmRulesTests
         _summaries[name] = new([.. records], []);
     }
 
-    private List<string> Alarms() => new AlarmRules(_members, _summaries, _kept, (_, _) => true, Now) { Turns = _turns }.Apply()
-        .ConvertAll(alarm => $"{alarm.Text}|{alarm.Reason}");
+    private AlarmReport Report() => new AlarmRules(_members, _summaries, _kept, (_, _) => true, Now) { Turns = _turns }.Report([]);
+
+    private List<string> Alarms() => Report().Alarms.ConvertAll(alarm => $"{alarm.Text}|{alarm.Reason}");
 }

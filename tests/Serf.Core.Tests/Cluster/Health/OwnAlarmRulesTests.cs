@@ -129,6 +129,26 @@ public sealed class OwnAlarmRulesTests
         Assert.Empty(Alarms().Running);
     }
 
+    [Theory]
+    [InlineData(false, false, 23, true)]
+    [InlineData(true, false, 23, false)]
+    [InlineData(true, true, 23, true)]
+    [InlineData(true, false, 20, true)]
+    public void A_slow_batch_leaves_it_to_the_agent_of_its_client_to_report_the_rollout(
+        bool isSlow, bool hasClient, byte release, bool isRunning)
+    {
+        UserEvent version = new(1, _deploy, "v1"u8.ToArray(), false);
+        _kept.Add(new(_deploy, 2, IsUnfinished: true, [new(version, "")], "", [new("web1", KeptNode.Pending, "")]));
+        RunMark batch = RunMark.Of(Batch(21, "web1")) with { Origin = RunOrigin.Kept };
+        _summary.Records.Add(new(_deploy, batch, RecordState.Unchecked) { IsRecent = true, IsSlow = isSlow });
+        _claims.Add(new(TurnKind.KeptEvent, _deploy, "v2", TurnStage.Active) { IsOfServer = !hasClient });
+        _members.Clear();
+        _members.Add(Member("web1") with { Release = new(1, release, 0) });
+
+        Assert.Equal(isRunning, Alarms().Running.Contains("deploy"));
+        Assert.Equal(!isRunning, Alarms().Lacking.Contains("deploy"));
+    }
+
     private static MemberInfo Member(string name) =>
         new(ByteString.FromText(name), default, Tags.From([Role("web")]), MemberStatus.Alive, default);
 

@@ -27,6 +27,9 @@ internal sealed record RecordSummary(ByteString Key, RunMark Mark, RecordState S
     /// <summary>The run is not over, or has ended so recently that the next batch may follow.</summary>
     public bool IsRecent { get; init; }
 
+    /// <summary>The run of a kept version has no verdict after a minute. Only its own node knows that.</summary>
+    public bool IsSlow { get; init; }
+
     public static string LabelOf(UserEvent batch) =>
         batch is { IsDeploy: true, Details: { } details } ? details.Label : Shorten(batch.Payload);
 

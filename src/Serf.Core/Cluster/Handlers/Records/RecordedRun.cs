@@ -54,6 +54,9 @@ internal struct RecordedRun
     /// <summary>The end of the wait for the return and the check, by the machine's monotonic clock.</summary>
     public long Deadline { get; set; }
 
+    /// <summary>When the run of a kept version began, by that clock; 0 if an earlier agent has seen that.</summary>
+    public long BegunAt { get; init; }
+
     /// <summary>When the run and its check ended, by that clock; null if an earlier agent has seen that.</summary>
     public long? EndedAt { get; set; }
 

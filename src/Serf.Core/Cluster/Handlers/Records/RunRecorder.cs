@@ -109,7 +109,7 @@ internal sealed class RunRecorder(
     [
         .. _table.ByWorth().Where(static (slot, index) => slot.Run.IsOfBatch || index < PlainSummaryCountMax)
             .OrderBy(static slot => !slot.Run.IsOfBatch).ThenBy(static slot => slot.Run.State == RecordState.Ok)
-            .Select(slot => RecordSummary.Of(slot.Key, slot.Run, IsRecent(slot.Run))),
+            .Select(SummaryOf),
     ];
 
     /// <returns>Null if the program may run. A batch must not undo something newer.</returns>
@@ -290,6 +290,13 @@ internal sealed class RunRecorder(
         }
     }
 
+    private RecordSummary SummaryOf(RecordTable.Slot slot) =>
+        RecordSummary.Of(slot.Key, slot.Run, IsRecent(slot.Run)) with { IsSlow = IsSlow(slot.Run) };
+
+    private bool IsSlow(RecordedRun run) =>
+        run is { State: RecordState.Running or RecordState.Unchecked, Event.Keep: not null }
+        && host.Now - run.BegunAt >= RecentMilliseconds;
+
     private bool IsRecent(RecordedRun run) => run.State switch
     {
         RecordState.Ok =>
@@ -322,7 +329,8 @@ internal sealed class RunRecorder(
         if (!isSame || slot.Run.Event is null)
         {
             int restartCount = userEvent.Role.IsCatchUp ? slot.Run.RestartCountBefore(userEvent) : 0;
-            slot.Run = new RecordedRun { Event = userEvent, RestartCount = restartCount };
+            long begunAt = userEvent.Keep is null ? 0 : host.Now;
+            slot.Run = new RecordedRun { Event = userEvent, RestartCount = restartCount, BegunAt = begunAt };
         }
 
         return slot;
