@@ -153,7 +153,7 @@ internal sealed class VersionAlarms(
             return Remedies.OfFailedReturn(status);
         }
 
-        KeptNode? idle = nodes.Find(node => node.State == KeptNode.Failed || ClaimOf(node) is null);
+        KeptNode? idle = nodes.Find(node => !IsCatchingUp(node));
         if (idle is not null && MayLackFiles(idle) && status is { IsUnfinished: false, LacksFiles: false })
         {
             return Remedies.OfFailedStart(status, idle);
@@ -243,6 +243,17 @@ internal sealed class VersionAlarms(
     private bool MayLackFiles(KeptNode node) => node.State == KeptNode.Failed && status.Record?.Files is not null
         && summaries.ContainsKey(node.Name) && RecordOf(node.Name) is null or { State: RecordState.Ok }
         && !status.Nodes.Exists(static one => one.State == KeptNode.Current);
+
+    private bool IsCatchingUp(KeptNode node)
+    {
+        // A server also holds a claim during its batch.
+        if (RecordOf(node.Name) is { State: RecordState.Unchecked } record && HasLostClient(record.Mark))
+        {
+            return false;
+        }
+
+        return node.State != KeptNode.Failed && ClaimOf(node) is not null;
+    }
 
     // A server claims one name at a time, so that may be another.
     private TurnClaim? ClaimOf(KeptNode node) =>
