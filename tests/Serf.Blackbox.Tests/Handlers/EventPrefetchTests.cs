@@ -28,6 +28,7 @@ public sealed class EventPrefetchTests : MixedTest
             select(undef, undef, undef, 0.02) while /^(gate|hold)/ && !-e $_ && -e 'worker.pl';
             exit 3 if /exit/ && $first;
             syswrite STDOUT, /fatal/ ? "$id error 65\n" : /error/ && $first ? "$id error\n" : "$id ok\n";
+            sysread(STDIN, $line, 65536) if /buffered/;
             exit if /quit/;
         }
         """);
@@ -57,6 +58,15 @@ public sealed class EventPrefetchTests : MixedTest
 
         AssertRan(agent, $"a {payload} b c d");
         Assert.Equal(failedCount, agent.Process.Output.Split("did not answer").Length - 1);
+    }
+
+    [Fact]
+    public void A_program_that_ends_by_itself_loses_no_event_in_its_buffer()
+    {
+        Agent agent = Life(hasStore: true);
+        Backlog(agent, "a quit-buffered b c d");
+
+        AssertRan(agent, "a quit-buffered b c d");
     }
 
     [Fact]
@@ -145,6 +155,7 @@ public sealed class EventPrefetchTests : MixedTest
         Write("hold", "");
 
         AssertRan(Life(hasStore: true), "a b c d hold hold e f g h");
+        Assert.Equal(["a", "b", "c", "hold"], Recorded("ahead"));
         Assert.Single(Recorded("ids").Where(line => line.StartsWith("hold", StringComparison.Ordinal)).Distinct());
     }
 

@@ -59,6 +59,9 @@ internal sealed class StoredEventQueue : HandlerSource
     private readonly ulong _firstEnd;
     private readonly Backoff _interruptedBackoff;
     private long _openedAt;
+
+    // Any event of the previous agent's last batch may have ended that agent. They go alone, so that each run counts.
+    private int _suspectCount;
     private bool _hasBegun;
 
     /// <param name="next">The position of the next event. A new handler begins there.</param>
@@ -188,6 +191,7 @@ internal sealed class StoredEventQueue : HandlerSource
         IsOpening = false;
         Progress.Gaps.MoveTo(next);
         _resumed.UnionWith(Progress.Open.Keys);
+        _suspectCount = _resumed.Count > 0 ? JobSlot.BatchCountMax : 0;
         Cursor = _resumed.Count > 0 ? _resumed.Min : Progress.Next;
         _openedAt = Host.Now;
         Progress.RecordStart();
@@ -350,6 +354,12 @@ internal sealed class StoredEventQueue : HandlerSource
     /// <summary>Dequeues the results of <see cref="Peek"/> for a program that gets them with the running one.</summary>
     public List<HandlerInvocation> Prefetch(int countMax, Predicate<HandlerInvocation> mayStart)
     {
+        if (_suspectCount > 0)
+        {
+            _suspectCount--;
+            return [];
+        }
+
         List<HandlerInvocation> taken = Peek(countMax, mayStart);
         foreach (HandlerInvocation invocation in taken)
         {
