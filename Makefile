@@ -36,7 +36,7 @@ CLIENT := artifacts/bin/Serf.Portable/debug
 # Includes directories, whose modification time changes when a file is added or removed.
 SOURCES := $(shell find src dist/serf.service rd.xml build/static-link.targets build/order.txt build/order.ld Directory.Build.props Directory.Build.targets Directory.Packages.props)
 
-.PHONY: all help run demo build test test-long lint aot order blackbox image deb model check clean install uninstall \
+.PHONY: all help run demo build test test-long lint audit aot order blackbox image deb model check clean install uninstall \
   client-smoke dist dist-client dist-test arm64-test packages install-test tool-package texts \
   prerequisites-client prerequisites-wine prerequisites-aot prerequisites-test prerequisites-partition \
   prerequisites-deb prerequisites-dist prerequisites-lint lint-scripts FORCE
@@ -59,6 +59,9 @@ lint-scripts: prerequisites-lint ## check the scripts with ShellCheck, pyflakes 
 
 lint: prerequisites-test lint-scripts ## check the scripts, and compile everything with the analyzers on
 	dotnet build Serf.Native.sln $(QUIET) --no-incremental -p:RunAnalyzers=true
+
+audit: prerequisites-test ## fail if a dependency has a known vulnerability, or if the list of those cannot be fetched
+	dotnet restore Serf.Native.sln --force -p:NuGetAuditMode=all -p:WarningsNotAsErrors=
 
 clean: ## remove all build output
 	rm -rf out artifacts TestResults

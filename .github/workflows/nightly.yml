@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [compat-test, upgrade-test, campaign, fuzz, client-test]
+        target: [audit, compat-test, upgrade-test, campaign, fuzz, client-test]
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     steps:
