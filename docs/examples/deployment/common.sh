@@ -1,5 +1,7 @@
 # Sourced by the scripts in this directory: collects files in a temporary directory, and sends them to the servers.
 here=$(dirname "$0")
+. "$here/text.sh"
+require_text "$here/settings.sh"
 . "$here/settings.sh"
 
 # The order and the modes of the files are part of a version, so they must not depend on who deploys.
@@ -14,6 +16,7 @@ require() {
 }
 for setting in NAME APP_USER JOB_NAME; do require $setting '[A-Za-z0-9_-]+' 'one word of letters, digits, - and _'; done
 require PORT '[0-9]+' 'a whole number'
+if [ -n "${UPTIME_SECONDS:-}" ]; then require UPTIME_SECONDS '[0-9]+' 'a whole number without a unit'; fi
 for setting in DRAIN_SECONDS PAUSE_SECONDS; do require $setting '[0-9]+(\.[0-9]+)?' 'a number without a unit'; done
 for setting in START MIGRATE JOB; do require $setting '.+' 'a command in quotes'; done
 require WRITABLE '( *[^ ,/][^ ,]*)* *' "relative paths with spaces between them, such as 'storage log'"

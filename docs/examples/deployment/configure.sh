@@ -5,8 +5,10 @@ version=$1
 shift 2
 . "$(dirname "$0")/common.sh"
 
-# sh could run a part of any other line as a command, and its error would put the secret into Serf's history.
 cat "$secrets" > "$files/secrets.env"
+require_text "$files/secrets.env" "$secrets"
+
+# sh could run a part of any other line as a command, and its error would put the secret into Serf's history.
 line=$(grep -nvE "^(#.*|[A-Za-z_][A-Za-z0-9_]*=('[^']*'|[A-Za-z0-9_./:@-]*))?\$" "$files/secrets.env" | sed 's/:.*//; q')
 if [ -n "$line" ]; then
     echo "Line $line of $secrets must have the form NAME='value', without a single quote in the value" >&2

@@ -25,11 +25,13 @@ WRITABLE='media'
 # A redirect passes the check, so name the page itself.
 CHECK_PATH=/
 CHECK_TIMEOUT=1m
+# The check passes only once the application has run for this long. Make it longer than a bad release usually survives.
+UPTIME_SECONDS=10
 # How many servers are updated at once. Take at most half, or the load balancer assumes an outage and keeps using them.
 BATCH=1
 # The wait before a restart. Allow one second for the load balancer to drop the server, plus your slowest request.
 DRAIN_SECONDS=5
-# The wait before a server's second check. Make it longer than a bad release usually survives.
+# The wait before a server's second check, during which it gets requests again. The last batch has none.
 PAUSE_SECONDS=5
 
 # The site's name in DNS, which must lead to the load balancer.

@@ -159,6 +159,56 @@ public sealed class GuideTests : BlackboxTest
         static string CommandAfter(string word, string text) => text.Split($" {word} ")[1];
     }
 
+    [Theory]
+    [InlineData(@"sed 's/$/\r/'", "has CRLF")]
+    [InlineData(@"tr '\n' '\r'", "has CRLF or CR")]
+    [InlineData(@"sed '1s/^/\xef\xbb\xbf/'", "has a byte-order mark")]
+    [InlineData("iconv -t UTF-16", "seems to be UTF-16")]
+    [InlineData(@"sed '1s/$/\xe4/'", "is not UTF-8")]
+    [InlineData("sed d", "is empty")]
+    public void A_file_in_another_format_is_refused_with_the_cause(string conversion, string cause)
+    {
+        CopyExample();
+        Write("myapp.env", Examples.Deployment("myapp.env.example"));
+        foreach (string file in (string[])["myapp.env", "deploy/settings.sh"])
+        {
+            Run($"{conversion} < {file} > saved; mv saved {file}");
+            Assert.StartsWith($"{file} {cause}", Run("! " + _guide["config"]), StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public void A_freeze_stops_releases_until_it_ends()
+    {
+        DeployApplication();
+        Run(OnServers(_guide["freeze"]) + "echo v3 > build/version");
+        Assert.Contains("Releases are frozen", Run("! " + _guide["migration"]), StringComparison.Ordinal);
+        Assert.Equal("v2\nv2\n", Versions());
+
+        Run(OnServers(_guide["unfreeze"]) + _guide["migration"]);
+        Assert.Equal("v3\nv3\n", Versions());
+
+        string OnServers(string command) => Regex.Replace(Adapted(command), " -- (.*)", " -- '$1'");
+    }
+
+    [Fact]
+    public void Only_the_chosen_server_runs_the_pipes_of_a_cron_job()
+    {
+        WriteTool("myapp-run", "echo row");
+        WriteTool("systemd-cat", "shift 2; exec \"$@\"");
+        StartServer(1);
+        StartServer(3);
+        Run("serf wait -alive=2; serf queue -create myapp-jobs");
+        string backup = Adapted(_guide["backup.cron"]).Split(" root ")[1];
+
+        Run("export SERF_SELF_NAME=web1; " + backup);
+        Assert.Equal("", Run("export SERF_SELF_NAME=web3 SERF_RPC_ADDR=127.0.0.3:7373; ! " + backup));
+        Assert.Equal("web1/srv/db.sql.gz\nrow\n", Run("ls web?/srv/db*; zcat web?/srv/db*"));
+
+        Run(_guide["due.cron"].Split(" root ")[1]);
+        Assert.Contains("row", Run("serf queue -list myapp-jobs"), StringComparison.Ordinal);
+    }
+
     private void CopyExample()
     {
         Run($"cp -r '{Examples.Folder}/deployment' deploy");
@@ -169,7 +219,7 @@ public sealed class GuideTests : BlackboxTest
             File.WriteAllText(file, Regex.Replace(text, @"(?<=-check=.*)(?=\$SERF_SELF_NAME)", @"\"));
         }
 
-        Run("echo DRAIN_SECONDS=0 PAUSE_SECONDS=0.01 DOMAIN=localhost >> deploy/settings.sh");
+        Run("echo DRAIN_SECONDS=0 PAUSE_SECONDS=0.01 UPTIME_SECONDS=0 DOMAIN=localhost >> deploy/settings.sh");
     }
 
     /// <summary>Follows the guide up to the release of v2, on web1 and web3.</summary>

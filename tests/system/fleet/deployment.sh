@@ -9,7 +9,7 @@ copy_example() {
     cp -r "$example" "$home/docs/examples"
     cp "$parts/../../../dist/serf-alerts.yml" "$home/dist"
     follow docs/guide.md copy
-    adapt DOMAIN=lb1
+    adapt DOMAIN=lb1 UPTIME_SECONDS=0
 }
 
 # adapt NAME=VALUE...: changes settings of the copy.

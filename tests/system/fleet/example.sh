@@ -97,6 +97,10 @@ for host in $members; do
         'grep -zFx "PASSWORD=new \$one #" /proc/$(systemctl show -P MainPID wiki)/environ && ! su anna -c "cat /etc/wiki.env"'
 done
 
+say "A release that dies late fails on a single server"
+refuses 'UPTIME_SECONDS=10 CHECK_TIMEOUT=20s START="timeout 7 $START"' 'release.sh late -node=web1' 'late has failed'
+wiki_serves version w1
+
 say "Typing slips in the settings"
 for slip in "JOB_NAME='clean up'" JOB_TIME=2.30 PAUSE_SECONDS=5s MIGRATE= "WRITABLE='log, tmp'" "WRITABLE='log /tmp'" \
     CHECK_PATH=version DOMAIN=https://lb1 "QUEUE='wiki.*'"; do
@@ -123,6 +127,8 @@ follow docs/guide.md balancer
 balancer=lb1
 is_secure='[ "$(curl -fsSL --cacert site.crt -w "%{url_effective}" lb1/version | xargs)" = "w1 https://lb1/version" ]'
 locally 'HTTP leads to HTTPS' "$is_secure"
+host=lb1
+check 'it serves IPv6' "curl -fsSk 'https://[::1]/version'"
 cp "$home/site.crt" "$home/site.pem"
 locally 'a certificate without its key is refused' '! sh deploy/balance.sh v2'
 said 'cannot load certificate key'

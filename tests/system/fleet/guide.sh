@@ -82,6 +82,10 @@ said 'web2.*error: 500'
 serves v4 $members
 locally 'the old version is kept everywhere' 'serf kept'
 
+# GuideTests runs these.
+turn_to freeze
+turn_to unfreeze
+
 say "Put a load balancer in front"
 adapt CHECK_TIMEOUT=1m DRAIN_SECONDS=5
 add_server lb1
@@ -172,8 +176,9 @@ await 'it expects the job' "$has_period 1"
 step cron-forget
 await 'it has forgotten the job' "$has_period 0"
 
-# GuideTests runs this line.
+# GuideTests runs these lines.
 turn_to monthly.cron
+turn_to backup.cron
 
 say "A changed secret restarts the application"
 secret=$(cat /proc/sys/kernel/random/uuid)
@@ -209,6 +214,8 @@ said 'sending mail to anna@example.com'
 check 'it can still scrape web3' "curl -fsS $(address_of web3):7374/metrics"
 
 say "Read the logs of all servers"
+# GuideTests runs this line.
+turn_to due.cron
 step logs
 for server in $members; do said "^$server *| .*Started"; done
 

@@ -2,6 +2,11 @@
 set -eu
 . ./settings.sh
 
+if [ -e "/etc/$NAME.frozen" ]; then
+    echo "Releases are frozen while /etc/$NAME.frozen exists" >&2
+    exit 1
+fi
+
 code=$(mktemp -d "/srv/$NAME.XXXXXX")
 trap 'rm -rf "$code"' EXIT
 trap 'exit 1' HUP INT TERM

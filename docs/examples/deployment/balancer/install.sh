@@ -3,6 +3,8 @@ set -eu
 . ./settings.sh
 
 if [ -n "$CERTIFICATE" ]; then sed -i 's/#tls //' site.conf; fi
+# nginx does not start with an IPv6 address if the kernel has no IPv6.
+[ -e /proc/net/if_inet6 ] || sed -i '/listen \[::]/d' site.conf
 
 # Test the files before nginx gets them. A bad one would make every later update of the list fail.
 # Even a test changes the owner of nginx's temporary directories, so it must name the real user.
