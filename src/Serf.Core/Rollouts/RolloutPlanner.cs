@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Cluster.Turns;
 using Serf.Primitives;
@@ -275,6 +276,14 @@ internal sealed partial class RolloutPlanner
         {
             StopFor(StopReason.FilesMissing, "not all nodes have the files, so no handler was started");
         }
+        else if (spread.Reports.Failures.Find(static one => HasLaterRollout(one.Value)).Key is { } node)
+        {
+            // A low -expect allows for broken servers, and this one is not broken.
+            StopFor(StopReason.Conflict, $"a later rollout has reached {node}");
+        }
+
+        static bool HasLaterRollout(EventReport report) =>
+            report.LastResults.Exists(static result => result.Failure == FailureText.LaterRollout);
     }
 
     private void TakeFailedFetch(string node, EventReport report)

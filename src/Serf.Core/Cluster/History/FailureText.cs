@@ -25,6 +25,8 @@ internal static class FailureText
 
     public const string StoppedBeforeStart = RefusalPrefix + "stopped before its start";
 
+    public const string LaterRollout = "skipped, because a later rollout replaces it";
+
     /// <summary>The reason for a refusal of the kind <see cref="FailureKind.RefusedByNewAgent"/>.</summary>
     public const string SignedBeforeStart = "it was signed before this agent started";
 
