@@ -64,7 +64,7 @@ internal sealed partial class RolloutPlanner
         else if (decision.Action == NextAction.StopForTaken)
         {
             // If this try has lost a further server, a lower -expect would only lose the next one.
-            string wayPast = decision.Servers.TrueForAll(BatchRule.IsFree)
+            string wayPast = decision.Servers.TrueForAll(static one => one.IsAlive && BatchRule.IsFree(one))
                 ? $". If {_options.Label} works on the others, add -expect={SoundCount}"
                 : "";
             StopFor(

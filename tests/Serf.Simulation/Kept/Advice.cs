@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using System.Text.RegularExpressions;
 
 namespace Serf.Simulation.Kept;
@@ -20,11 +21,16 @@ internal sealed partial record Advice(string Text, TypedCommand Command, bool Ne
     [GeneratedRegex("is not to blame|works on the others|in spite of a broken node")]
     private static partial Regex ServerCondition { get; }
 
+    [GeneratedRegex("^To (finish|try again)")]
+    private static partial Regex Continuation { get; }
+
     /// <param name="lines">Of one verdict, or the remedy of one alarm.</param>
     /// <param name="failed">The command that a repeat means.</param>
-    public static IEnumerable<Advice> In(List<string> lines, string name, TypedCommand failed)
+    /// <param name="isDown">Whether a server is down.</param>
+    public static IEnumerable<Advice> In(List<string> lines, string name, TypedCommand failed, Func<string, bool> isDown)
     {
-        foreach (string line in lines)
+        bool mayGoOn = !lines.Exists(line => line.StartsWith("Go on only if", StringComparison.Ordinal) && line.Split(' ', ',', ';').Any(isDown));
+        foreach (string line in lines.Where(line => mayGoOn || !Continuation.IsMatch(line)))
         {
             // In a log, the repair before the end of a rollback has its own line.
             bool needsRepair = Repair.IsMatch(line)

@@ -50,7 +50,9 @@ internal sealed class AdviceChecker(SimCluster cluster, ServiceLog log, KeptWork
         KeptClient client = app.LastClient;
         List<List<string>> texts = [client.VerdictLines(), .. AlarmsOn(agent).Select(static one => new List<string> { one.Remedy })];
         texts.ForEach(lines => agent.Note($"advice: reads {string.Join(" / ", lines)}"));
-        return [.. texts.SelectMany(lines => Advice.In(lines, $"{Name}", (client.Undoes ?? client).Command))];
+        return [.. texts.SelectMany(lines => Advice.In(lines, $"{Name}", (client.Undoes ?? client).Command, IsDown))];
+
+        bool IsDown(string name) => cluster.Machines.Exists(machine => machine.HasHad(name) && machine.Agent is null);
     }
 
     private void Follow(Advice advice, SimAgent agent)

@@ -198,7 +198,7 @@ internal sealed class RolloutClient : IRolloutReporter
     {
         list.Members = members;
         _part.Members = members;
-        bool isReady = !Agent.IsEnding && members.Count(IsAlive) > 1;
+        bool isReady = !Agent.IsEnding && (members.Count(IsAlive) > 1 || Agent.Host.Serf.Absent.HasMetMember);
         list.NotReadyReason = Planner!.MayLoseAgent && !isReady ? "it has not joined" : null;
         Advance();
     });

@@ -64,6 +64,10 @@ internal static class Remedies
     public static string OfFailedReturn(KeptStatus status) =>
         $"Mend the cause, and run: serf rollback {KeptVersionOf(status)}";
 
+    /// <summary>For a version that has worked before. Its failure may well be an outage.</summary>
+    public static string OfFailedRollback(KeptStatus status) =>
+        $"If only that version is to blame, run: {Undo(status)}";
+
     public static string OfStoppedAttempt(KeptStatus status) =>
         $"Check that, then repeat its command. To give it up: serf rollback {KeptVersionOf(status)}";
 

@@ -153,6 +153,12 @@ internal sealed class VersionAlarms(
             return Remedies.OfFailedReturn(status);
         }
 
+        if (status is { IsUnfinished: true, Versions: [{ } kept, ..] } && status.UndoSerial != kept.Serial
+            && nodes.Exists(node => RecordOf(node.Name) is { State: RecordState.Failed }))
+        {
+            return Remedies.OfFailedRollback(status);
+        }
+
         KeptNode? idle = nodes.Find(node => !IsCatchingUp(node));
         if (idle is not null && MayLackFiles(idle) && status is { IsUnfinished: false, LacksFiles: false })
         {

@@ -19,6 +19,13 @@ internal sealed partial class KeptVerdict
     // Why a plain repeat would not help.
     private List<string> Diagnosis()
     {
+        // The client has lost its agent, so it cannot see whether they are up.
+        if (facts is { End: RolloutEnd.Stopped, After: null }
+            && facts.Failures.FindAll(static one => !one.IsUntouched) is [_, ..] begun)
+        {
+            return [$"Go on only if {facts.Label} has not taken down {NamesOf(begun)}; see 'serf members'"];
+        }
+
         if (facts.End != RolloutEnd.Failed || facts.IsSuperseded)
         {
             return [];
@@ -58,6 +65,13 @@ internal sealed partial class KeptVerdict
 
         // The next server would probably be lost too.
         if (GoneDown.Count > 0 || facts.LooksLikeOutage)
+        {
+            return [];
+        }
+
+        // All others have the version, and it is kept already.
+        if (facts is { IsRepeat: true, Status.IsUnfinished: false } && facts.Status.Nodes.TrueForAll(
+            node => node.State is KeptNode.Current or KeptNode.Down || facts.FailureOn(node.Name) is not null))
         {
             return [];
         }

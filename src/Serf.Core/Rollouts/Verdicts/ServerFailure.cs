@@ -20,7 +20,7 @@ internal sealed record ServerFailure(string Node, EventReport Report, EventId? E
     /// <summary>It may have served until its batch of this try.</summary>
     public bool HasServed { get; init; }
 
-    /// <summary>It has gone down since that batch, so the version may be the cause.</summary>
+    /// <summary>It has gone down in its batch, and was not sick before, so the version may be the cause.</summary>
     public bool HasGoneDown { get; init; }
 
     /// <summary>No program has started there. A silent one may have got a batch whose ID the client has lost.</summary>
@@ -43,7 +43,8 @@ internal sealed record ServerFailure(string Node, EventReport Report, EventId? E
             IsOpen = isOpen,
             WasSick = server.Batch?.Before == Service.OutOfService,
             HasServed = !BatchRule.IsFree(server),
-            HasGoneDown = !BatchRule.IsFree(server) && (!server.IsAlive || server.Report!.State == RunState.Down),
+            HasGoneDown = (!BatchRule.IsFree(server) || server.Batch?.Before == Service.Taken)
+                && (!server.IsAlive || server.Report!.State == RunState.Down),
         };
 
     public static bool IsRefusal(EventReport report) =>
