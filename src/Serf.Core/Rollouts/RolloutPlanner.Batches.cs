@@ -64,7 +64,8 @@ internal sealed partial class RolloutPlanner
         else if (decision.Action == NextAction.StopForTaken)
         {
             // If this try has lost a further server, a lower -expect would only lose the next one.
-            string wayPast = decision.Servers.TrueForAll(static one => one.IsAlive && BatchRule.IsFree(one))
+            bool hasCrashed = decision.Servers.Exists(static one => one is { Batch: not null, IsAlive: false });
+            string wayPast = !hasCrashed && decision.Servers.TrueForAll(BatchRule.IsFree)
                 ? $". If {_options.Label} works on the others, add -expect={SoundCount}"
                 : "";
             StopFor(

@@ -26,10 +26,10 @@ internal sealed partial record Advice(string Text, TypedCommand Command, bool Ne
 
     /// <param name="lines">Of one verdict, or the remedy of one alarm.</param>
     /// <param name="failed">The command that a repeat means.</param>
-    /// <param name="isDown">Whether a server is down.</param>
-    public static IEnumerable<Advice> In(List<string> lines, string name, TypedCommand failed, Func<string, bool> isDown)
+    /// <param name="wentDown">Whether a server has gone down since its last run began.</param>
+    public static IEnumerable<Advice> In(List<string> lines, string name, TypedCommand failed, Func<string, bool> wentDown)
     {
-        bool mayGoOn = !lines.Exists(line => line.StartsWith("Go on only if", StringComparison.Ordinal) && line.Split(' ', ',', ';').Any(isDown));
+        bool mayGoOn = !lines.Exists(line => line.StartsWith("Go on only if", StringComparison.Ordinal) && line.Split(' ', ',', ';').Any(wentDown));
         foreach (string line in lines.Where(line => mayGoOn || !Continuation.IsMatch(line)))
         {
             // In a log, the repair before the end of a rollback has its own line.

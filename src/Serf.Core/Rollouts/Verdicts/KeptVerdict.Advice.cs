@@ -23,7 +23,7 @@ internal sealed partial class KeptVerdict
         if (facts is { End: RolloutEnd.Stopped, After: null }
             && facts.Failures.FindAll(static one => !one.IsUntouched) is [_, ..] begun)
         {
-            return [$"Go on only if {facts.Label} has not taken down {NamesOf(begun)}; see 'serf members'"];
+            return [$"Go on only if {facts.Label} has not taken down {NamesOf(begun)}; see 'serf top'"];
         }
 
         if (facts.End != RolloutEnd.Failed || facts.IsSuperseded)

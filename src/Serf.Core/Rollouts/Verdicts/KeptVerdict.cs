@@ -31,7 +31,8 @@ internal sealed partial class KeptVerdict(RolloutFacts facts, INextCommands next
 
     private string Fleet => FleetText.Of(facts, hasFailed: !IsLog || facts.End != RolloutEnd.Failed);
 
-    private bool NeedsForce => facts.IsRepeat && facts.Failures.Exists(static one => one.WasSkipped);
+    private bool NeedsForce =>
+        facts.IsRepeat && GoneDown.Count == 0 && facts.Failures.Exists(static one => one.WasSkipped);
 
     private string ForceAdvice => "To install it again: " + next.Deploy("-force " + ArgumentsOf(facts.Label));
 

@@ -43,10 +43,13 @@ internal sealed record ServerFailure(string Node, EventReport Report, EventId? E
             IsOpen = isOpen,
             WasSick = server.Batch?.Before == Service.OutOfService,
             HasServed = !BatchRule.IsFree(server),
-            HasGoneDown = (!BatchRule.IsFree(server) || server.Batch?.Before == Service.Taken)
-                && (!server.IsAlive || server.Report!.State == RunState.Down),
+            HasGoneDown = MayBeToBlame(server) && (!server.IsAlive || server.Report!.State == RunState.Down),
         };
 
     public static bool IsRefusal(EventReport report) =>
         report.LastResults is [_, ..] results && results.TrueForAll(static one => one.Kind.IsRefusal);
+
+    // The version has run there, or its check, and nothing else had broken the server before.
+    private static bool MayBeToBlame(ServerProgress server) =>
+        !BatchRule.IsFree(server) || server.Batch?.Before is Service.Taken or Service.HasVersion;
 }
