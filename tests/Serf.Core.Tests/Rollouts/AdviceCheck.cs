@@ -19,7 +19,7 @@ internal sealed class AdviceCheck(Func<ExampleFleet> prepare, string command)
     {
         Day day = Begin();
         string? fault = FindOmission(day) ?? day.Fleet.Verdict.Select(line => Follow(day, line)).FirstOrDefault(static one => one is not null);
-        return fault is null ? null : $"{fault}\n{command}\n{string.Join('\n', day.Fleet.Verdict)}";
+        return fault is null ? null : $"{fault}\n{command}: {string.Join("; ", day.Fleet.Output)}\n{string.Join('\n', day.Fleet.Verdict)}";
     }
 
     private static string VersionIn(string text) => Regex.Match(text, @"v\d").Value;
@@ -68,7 +68,9 @@ internal sealed class AdviceCheck(Func<ExampleFleet> prepare, string command)
         ExampleFleet fleet = day.Fleet;
         if (fleet.Output[^1].StartsWith("refused", StringComparison.Ordinal) || day.Served.Exists(static node => !node.IsAlive))
         {
-            return Says(fleet, "repeat|To finish|add -expect") ? "a repeat is advised after a refusal or a crash" : null;
+            // To finish an automatic rollback is no repeat of the deploy.
+            string repeat = IsRollback ? "repeat|To finish|add -expect" : @"repeat|add -expect=\d+$";
+            return Says(fleet, repeat) ? "a repeat is advised after a refusal or a crash" : null;
         }
 
         string kept = fleet.Status.Versions[0].Label;
@@ -84,7 +86,7 @@ internal sealed class AdviceCheck(Func<ExampleFleet> prepare, string command)
     }
 
     /// <returns>The command that the line names, as an example has it; null for none.</returns>
-    private string? CommandIn(string line)
+    private string? CommandIn(ExampleFleet fleet, string line)
     {
         if (Regex.Match(line, @"serf (rollback|deploy)(.*) app (v\d)$") is { Success: true, Groups: { } words })
         {
@@ -93,7 +95,8 @@ internal sealed class AdviceCheck(Func<ExampleFleet> prepare, string command)
 
         if (Regex.Match(line, @"add( -expect=\d+)") is { Success: true } flag)
         {
-            return command + flag.Groups[1].Value;
+            bool isForRollback = line.EndsWith(" to the rollback", StringComparison.Ordinal);
+            return (isForRollback ? $"rollback to={fleet.Status.Versions[0].Label} -batch=1" : command) + flag.Groups[1].Value;
         }
 
         return line.Contains("repeat the command", StringComparison.Ordinal) ? command : null;
@@ -101,7 +104,7 @@ internal sealed class AdviceCheck(Func<ExampleFleet> prepare, string command)
 
     private string? Follow(Day first, string line)
     {
-        if (CommandIn(line) is not { } next || !Applies(first.Fleet, line))
+        if (CommandIn(first.Fleet, line) is not { } next || !Applies(first.Fleet, line))
         {
             return null;
         }

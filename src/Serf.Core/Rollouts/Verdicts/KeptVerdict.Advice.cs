@@ -88,14 +88,40 @@ internal sealed partial class KeptVerdict
         }
 
         // It has worked once. Only the user can tell whether it still does.
-        return facts.IsRollback
-            ? [$"If {facts.Label} works on the others, go on without {names}: add -expect={facts.SoundCount}"]
-            : [];
+        return facts.IsRollback ? [WayWithout(facts.Failures, facts.SoundCount)] : [];
     }
 
-    // A server that fails the rollback too will stop the next deploy. One that has passed it is not broken.
-    private List<string> WaysPastAfter(KeptVerdict back) =>
-        facts.Failures.Exists(one => back.Facts.FailureOn(one.Node) is not null) ? WaysPast() : [];
+    // A server that fails the rollback too will stop the next deploy.
+    private List<string> WaysPastAfter(KeptVerdict back)
+    {
+        if (WaysPast() is not [_, ..] ways)
+        {
+            return [];
+        }
+
+        // One that has passed it is not broken, unless only the deploy has a check that would show it.
+        List<ServerFailure> broken = back.Facts.Failures;
+        if (!broken.Exists(one => facts.FailureOn(one.Node) is not null))
+        {
+            bool isUnchecked = facts.Version.Details?.Health is not null && back.Facts.Version.Details?.Health is null;
+            return isUnchecked && !broken.Exists(static one => one.HasServed)
+                ? [WayWithout(facts.Failures, facts.SoundCount)]
+                : [];
+        }
+
+        List<ServerFailure> further = broken.FindAll(one => one.HasServed && facts.FailureOn(one.Node) is null);
+        if (further.Count == 0)
+        {
+            return ways;
+        }
+
+        // The rollback has lost servers that the deploy had counted on, so this may be an outage.
+        int count = facts.SoundCount - further.Count;
+        return count > 0 && !further.Exists(static one => one.HasGoneDown) ? [WayWithout(broken, count)] : [];
+    }
+
+    private string WayWithout(List<ServerFailure> broken, int count) =>
+        $"If {facts.Label} works on the others, go on without {NamesOf(broken)}: add -expect={count}";
 
     private List<string> Advice(bool rollsBack)
     {

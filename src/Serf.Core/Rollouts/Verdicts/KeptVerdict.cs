@@ -71,7 +71,8 @@ internal sealed partial class KeptVerdict(RolloutFacts facts, INextCommands next
         {
             return
             [
-                .. MigrationNote(), .. back.Causes(), .. back.Diagnosis(), .. back.WaysPast(),
+                .. MigrationNote(), .. back.Causes(), .. Diagnosis(), .. back.Diagnosis(),
+                .. back.WaysPast().ConvertAll(static way => way + " to the rollback"),
                 .. back.Summary($"{failure}, and its rollback to {back.Facts.Label} {back.Outcome()}."),
                 .. back.Advice(rollsBack: false),
             ];
