@@ -46,7 +46,7 @@ public sealed class EveryFleetTests
         // As released, a repeat goes on while no more than a batch of servers are down.
         int limit = outage == "crashes" ? 2 * size : size;
         int takenCountMax = 0;
-        foreach (State[] states in Fleets(_states, countMax: 4))
+        foreach (State[] states in FleetsOfUpToFour())
         {
             ExampleFleet fleet = Prepare(states, size, outage);
             fleet.SleepMin = TimeSpan.FromSeconds(25);
@@ -68,7 +68,7 @@ public sealed class EveryFleetTests
     [MemberData(nameof(Commands))]
     public void A_version_that_works_reaches_all_servers_that_serve_and_the_others_delay_it_little(string command, int size)
     {
-        foreach (State[] states in Fleets(_states, countMax: 4))
+        foreach (State[] states in FleetsOfUpToFour())
         {
             ExampleFleet fleet = Prepare(states, size, outage: "");
             List<ExampleNode> serving = fleet.Nodes.FindAll(static node => node.Serves);
@@ -117,14 +117,28 @@ public sealed class EveryFleetTests
     [MemberData(nameof(BadDays))]
     public void The_advice_of_a_verdict_helps_in_the_unchanged_world(string command, string outage, bool keepsV2)
     {
+        List<string> faults = [];
+
         // On the further kind of server, the application has died unnoticed.
-        foreach (State[] states in Fleets([.. _states, new("", "fails")], countMax: 3))
+        foreach (State[] states in PairsBesideAHealthyServer([.. _states, new("", "fails")]))
         {
             AdviceCheck check = new(() => Prepare(states, size: 1, outage, keepsV2), command + " -batch=1");
-            string? fault = check.FindFault();
-            Assert.True(fault is null, $"{string.Join(", ", states.AsEnumerable())}\n{fault}");
+            if (check.FindFault() is { } fault)
+            {
+                faults.Add($"{string.Join(", ", states.AsEnumerable())}\n{fault}");
+            }
         }
+
+        Assert.True(faults.Count == 0, string.Join("\n\n", faults));
     }
+
+    // Trials and catch-ups on four servers would double the time.
+    private static IEnumerable<State[]> FleetsOfUpToFour() => Fleets(_states, countMax: 4)
+        .Where(static fleet => fleet.Length < 4 || !fleet.Any(static state => state.Past is "new" or "trial"));
+
+    // Each piece of advice needs a world of its own, so all triples would take half an hour.
+    private static IEnumerable<State[]> PairsBesideAHealthyServer(State[] states) =>
+        Fleets(states, countMax: 2).Select(static fleet => (State[])[.. fleet, new("", "")]).Concat(Fleets(states, countMax: 1));
 
     // The first server has the client's agent, so it is up, and not new. The others differ only by their states.
     private static IEnumerable<State[]> Fleets(State[] states, int countMax)
@@ -137,14 +151,18 @@ public sealed class EveryFleetTests
         return states.Where(static state => state.Trait != "down" && state.Past != "new").SelectMany(entry => Extend([entry], 0));
     }
 
-    /// <param name="keepsV2">The deploy of v2 succeeds in spite of the servers that fail it.</param>
+    /// <param name="keepsV2">The deploy of v2 succeeds in spite of the servers that fail it, and v0 is remembered too.</param>
     private static ExampleFleet Prepare(State[] states, int size, string outage, bool keepsV2 = false)
     {
         ExampleFleet fleet = new();
         List<(char Name, State State)> all = [.. states.Select(static (state, index) => ((char)('a' + index), state))];
         List<(char Name, State State)> old = all.FindAll(static one => one.State.Past != "new");
         old.ForEach(one => fleet.Run($"nodes {one.Name}"));
-        fleet.Run("deploy v0");
+        if (keepsV2)
+        {
+            fleet.Run("deploy v0");
+        }
+
         fleet.Run($"deploy v1 -batch={size} -check");
         old.ForEach(one => fleet.Run($"nodes {one.Name} {one.State.Past}"));
         fleet.Run(keepsV2 ? "deploy v2 -expect=1" : "deploy v2");

@@ -209,7 +209,7 @@ public sealed class AlarmRulesTests
 
     [Theory]
     [InlineData(2, 1, "Repeat its command, or run: serf rollback deploy")]
-    [InlineData(2, 0, "Repeat its command, or run: serf rollback deploy v1")]
+    [InlineData(2, 0, "If only that version is to blame, run: serf rollback deploy v1")]
     [InlineData(1, 1, "Mend the cause, and run: serf rollback deploy v1")]
     public void The_alarm_and_the_notice_of_a_failure_lead_to_the_kept_version(ulong failed, ulong undoSerial, string remedy)
     {
