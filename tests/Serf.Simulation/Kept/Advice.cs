@@ -26,8 +26,10 @@ internal sealed partial record Advice(string Text, TypedCommand Command, bool Ne
 
     /// <param name="lines">Of one verdict, or the remedy of one alarm.</param>
     /// <param name="failed">The command that a repeat means.</param>
+    /// <param name="last">The automatic rollback, or else the same command.</param>
     /// <param name="wentDown">Whether a server has gone down since its last run began.</param>
-    public static IEnumerable<Advice> In(List<string> lines, string name, TypedCommand failed, Func<string, bool> wentDown)
+    public static IEnumerable<Advice> In(
+        List<string> lines, string name, TypedCommand failed, TypedCommand last, Func<string, bool> wentDown)
     {
         bool mayGoOn = !lines.Exists(line => line.StartsWith("Go on only if", StringComparison.Ordinal) && line.Split(' ', ',', ';').Any(wentDown));
         foreach (string line in lines.Where(line => mayGoOn || !Continuation.IsMatch(line)))
@@ -42,7 +44,8 @@ internal sealed partial record Advice(string Text, TypedCommand Command, bool Ne
 
             if (AddedFlag.Match(line) is { Success: true } flag)
             {
-                yield return new(line, failed.With(flag.Groups[1].Value), needsRepair);
+                TypedCommand meant = line.EndsWith(" to the rollback", StringComparison.Ordinal) ? last : failed;
+                yield return new(line, meant.With(flag.Groups[1].Value), needsRepair);
             }
 
             if (line.Contains("repeat the command", StringComparison.Ordinal))

@@ -50,7 +50,7 @@ internal sealed class AdviceChecker(SimCluster cluster, ServiceLog log, KeptWork
         KeptClient client = app.LastClient;
         List<List<string>> texts = [client.VerdictLines(), .. AlarmsOn(agent).Select(static one => new List<string> { one.Remedy })];
         texts.ForEach(lines => agent.Note($"advice: reads {string.Join(" / ", lines)}"));
-        return [.. texts.SelectMany(lines => Advice.In(lines, $"{Name}", (client.Undoes ?? client).Command, WentDown))];
+        return [.. texts.SelectMany(lines => Advice.In(lines, $"{Name}", (client.Undoes ?? client).Command, client.Command, WentDown))];
 
         bool WentDown(string name) => cluster.Machines.Exists(
             machine => machine.HasHad(name) && ServiceLog.LastRunOf(machine, Name)?.Agent != machine.Agent);
