@@ -93,11 +93,9 @@ internal sealed class CommandRunner(
             GiveBack(run, run.RunningInvocation!);
         }
 
-        // A migration must not start after its client has given up.
         while (_migrations.FindOverdue(Host.Now) is { } run)
         {
-            string timeout = GoDuration.ToText(TimeSpan.FromSeconds(run.Event.Command!.TimeoutSeconds));
-            FailUnstarted(run, $"not started within {timeout}, because another -before of this name was running");
+            FailUnstarted(run, "not started in time, because another -before of this name was running");
         }
 
         return _migrations.Deadline;
@@ -192,7 +190,7 @@ internal sealed class CommandRunner(
 
     protected override void StartProgram(CommandRun script, HandlerInvocation invocation)
     {
-        if (_migrations.Add(script, Host.Now) is { } ahead)
+        if (_migrations.Add(script, Host.Now, Host.WallTime) is { } ahead)
         {
             Log(script, LogLevel.Info, $"waiting for the migration {ahead.Event.Id}");
             return;
@@ -224,19 +222,10 @@ internal sealed class CommandRunner(
     private void StartNextMigration()
     {
         _ = EndMigrationWaits();
-        if (_migrations.TakeNext() is not { } run)
+        if (_migrations.TakeNext() is { } run && !TryCompleteWithoutRun(run, run.RunningInvocation!))
         {
-            return;
+            StartProcess(run, run.RunningInvocation!);
         }
-
-        // It was ready before its signature expired, and many migrations take longer than a signature lasts.
-        if (Gate!.RejectionOfSigner(run.Event, Host.WallTime) is { } rejection)
-        {
-            FailUnstarted(run, FailureText.Refusal(rejection));
-            return;
-        }
-
-        StartProcess(run, run.RunningInvocation!);
     }
 
     private void FailUnstarted(CommandRun run, string failure) =>

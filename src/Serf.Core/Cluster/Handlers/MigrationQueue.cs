@@ -33,7 +33,7 @@ internal sealed class MigrationQueue
 
     /// <summary>Takes note of a command that is ready to start.</summary>
     /// <returns>The migration that it must wait for; null if it may start.</returns>
-    public CommandRun? Add(CommandRun run, long now)
+    public CommandRun? Add(CommandRun run, long now, long wallTime)
     {
         if (BeforeFilter.NameIn(run.Event) is not { } name)
         {
@@ -41,7 +41,10 @@ internal sealed class MigrationQueue
         }
 
         CommandRun? ahead = BeforeFilter.Overlaps(run.Event) ? null : _entries.Find(one => one.Name == name)?.Run;
-        long limit = now + (run.Event.Command!.TimeoutSeconds * TimeSpan.MillisecondsPerSecond);
+
+        // Its client gives up after the timeout, and no command may start after its signature has expired.
+        long timeout = run.Event.Command!.TimeoutSeconds * TimeSpan.MillisecondsPerSecond;
+        long limit = now + Math.Min(timeout, run.Event.Signature!.ExpiresAt - wallTime);
         _entries.Add(new(run, name) { WaitsUntil = ahead is null ? null : limit });
         return ahead;
     }

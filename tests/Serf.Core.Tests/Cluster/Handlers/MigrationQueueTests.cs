@@ -15,7 +15,7 @@ using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Handlers;
 
-/// <summary>In virtual time. Each command expires after a minute, and has a timeout of an hour.</summary>
+/// <summary>In virtual time. Each command has a timeout of an hour, and by default expires after a minute.</summary>
 public sealed class MigrationQueueTests
 {
     private const long Hour = TimeSpan.MillisecondsPerHour;
@@ -65,8 +65,9 @@ public sealed class MigrationQueueTests
     }
 
     [Fact]
-    public void A_long_wait_neither_expires_a_migration_nor_shortens_its_timeout()
+    public void A_long_wait_does_not_shorten_the_timeout()
     {
+        _agent.Expires = TimeSpan.FromDays(1);
         BeginTwo();
         _agent.Now += Hour - 1;
         _agent.End("a");
@@ -89,14 +90,28 @@ public sealed class MigrationQueueTests
         AssertSecondNeverStarts("refused: the signature has expired");
     }
 
+    [Theory]
+    [InlineData(Hour / 60, Hour / 60)]
+    [InlineData(2 * Hour, Hour)]
+    public void The_wait_ends_at_the_expiry_or_the_timeout(long expires, long wait)
+    {
+        _agent.Expires = TimeSpan.FromMilliseconds(expires);
+        BeginTwo();
+        Assert.Equal(_agent.Now + wait, _agent.Scheduler.ActivateDue());
+        _agent.Now += wait;
+
+        AssertSecondNeverStarts("not started in time, because another -before of this name was running");
+    }
+
     [Fact]
-    public void The_wait_ends_at_the_timeout()
+    public void A_migration_that_expires_while_its_machine_is_suspended_never_starts()
     {
         BeginTwo();
-        Assert.Equal(_agent.Now + Hour, _agent.Scheduler.ActivateDue());
-        _agent.Now += Hour;
+        _agent.SuspendedTime = Hour;
+        _agent.End("a");
 
-        AssertSecondNeverStarts("not started within 1h0m0s, because another -before of this name was running");
+        AssertRunning();
+        Assert.Equal("refused: the signature has expired", _agent.Results["b"]);
     }
 
     [Fact]
@@ -199,7 +214,11 @@ public sealed class MigrationQueueTests
 
         public long Now { get; set; } = Hour;
 
-        public long WallTime => StartedAt + Now;
+        public long SuspendedTime { get; set; }
+
+        public long WallTime => StartedAt + Now + SuspendedTime;
+
+        public TimeSpan Expires { get; set; } = TimeSpan.FromMinutes(1);
 
         public bool IsEnding => false;
 
@@ -211,7 +230,7 @@ public sealed class MigrationQueueTests
                 .With(new RemoteCommand(TimeoutSeconds: 3600));
             byte[] payload = ByteText.ToBytes(command);
             SignedContent content = new(SignedKind.Event, RemoteCommand.EventName, target.Bytes, payload);
-            Signature signature = SimSigner.Sign(content, WallTime, TimeSpan.FromMinutes(1), SimSigner.Key);
+            Signature signature = SimSigner.Sign(content, WallTime, Expires, SimSigner.Key);
             UserEvent sent = new(1, target.AddTo(signature.AddTo(RemoteCommand.EventName)), payload, false);
             sent.Admission = CommandAdmission.UseSignature(Scheduler.Gate!, sent, WallTime);
             Scheduler.Commands.Begin(new(sent, ByteString.FromText("web1"), default!));
