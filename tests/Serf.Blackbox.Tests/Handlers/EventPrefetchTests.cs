@@ -53,7 +53,7 @@ public sealed class EventPrefetchTests : MixedTest
     [InlineData(true, "hold", 1)]
     public void An_exit_or_a_timeout_fails_only_the_event_in_progress(bool hasStore, string payload, int failedCount)
     {
-        Agent agent = Life(hasStore, ",timeout:8s");
+        Agent agent = Life(hasStore, payload == "hold" ? ",timeout:20s" : "");
         Backlog(agent, $"a {payload} b c d");
 
         AssertRan(agent, $"a {payload} b c d");
@@ -166,8 +166,9 @@ public sealed class EventPrefetchTests : MixedTest
         string signers = Write("signers.json", $$"""{"signers": {"signed": ["anna:{{key}}"]} }""");
         Agent agent = Life(hasStore: true, ",user:signed", $"-config-file={signers}");
         Agent forger = Start("n1", $"-join={agent.Gossip}");
-        Send(agent, "gate a");
+        Send(agent, "gate");
         AwaitRun("gate");
+        Send(agent, "a");
         agent.Run("event", "-coalesce=false", "-expires=1s", "e", "expired");
         Thread.Sleep(TimeSpan.FromSeconds(1.5));
         Send(agent, "b");
