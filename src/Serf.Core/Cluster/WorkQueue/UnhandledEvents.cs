@@ -233,13 +233,14 @@ internal sealed class UnhandledEvents(NodeContext node, JobTable table, StoreWri
         foreach (Job job in queue.Open.ToList())
         {
             table.Unlink(job);
-            if (job.Event.IsStored && job.Event.Position >= writer.FirstPosition)
+            UserEvent userEvent = job.Event;
+            if (userEvent.IsStored && userEvent.Position >= writer.FirstPosition)
             {
-                range.Add(job.Event.Position, job.Id.Time, job.AcceptedAt, EndOf(job.Event, job.AcceptedAt));
+                range.Add(userEvent.Position, job.Id.Time, job.AcceptedAt, EndOf(userEvent, job.AcceptedAt));
             }
             else
             {
-                waiting.AddCopy(new WaitingEvent(job.Event, job.AcceptedAt));
+                waiting.AddCopy(new WaitingEvent(userEvent, job.AcceptedAt));
             }
         }
 
