@@ -358,9 +358,22 @@ internal sealed class SerfAgent
     /// <inheritdoc cref="RpcPort.SetAccess"/>
     public bool SetRpcAccess(AgentOptions options) => _rpcPort.SetAccess(options);
 
+    /// <summary>Ends a reload, and answers its clients when the new handlers are listed. Node thread.</summary>
+    public void CompleteReload(ReloadReply reply, Action<ReloadReply, Instant> response)
+    {
+        LiveSettings.RecordReload(reply);
+        if (!Handlers.TryUpdateList(() => _loop.Post(now => response(reply, now))))
+        {
+            response(reply, MonotonicClock.Now);
+        }
+    }
+
     /// <summary>Ends a reload that changes nothing.</summary>
-    public void RejectReload(ReloadReply reply, Action<ReloadReply, Instant> response) =>
-        _loop.Post(_ => LiveSettings.EndReload(reply, response));
+    public void RejectReload(ReloadReply reply, Action<ReloadReply, Instant> response) => _loop.Post(now =>
+    {
+        LiveSettings.RecordReload(reply);
+        response(reply, now);
+    });
 
     /// <summary>Lets the node thread ping the service manager, if it expects pings.</summary>
     public void StartWatchdog(ServiceNotifier? manager)

@@ -33,6 +33,23 @@ public sealed class ReloadCommandTests : BlackboxTest
     }
 
     [Fact]
+    public void The_new_handlers_are_listed_as_soon_as_the_reload_is_answered()
+    {
+        Agent agent = Start("n1", "-config-file=" + Write("c.json", "{}"));
+        using RpcConnection client = agent.Connect();
+        for (int round = 0; round < 10; round++)
+        {
+            Write("c.json", $$"""{ "event_handlers": ["user:e{{round}}=true"] }""");
+
+            client.Call("reload", hasReplyBody: true);
+
+            object? handlers = client.Call("handlers", hasReplyBody: true).Body!["Handlers"];
+            object? handler = Assert.Single((IEnumerable<object?>)handlers!);
+            Assert.Equal($"user:e{round}", ((IReadOnlyDictionary<string, object?>)handler!)["Events"]);
+        }
+    }
+
+    [Fact]
     public void A_tags_file_that_cannot_be_written_makes_the_reload_incomplete()
     {
         Directory.CreateDirectory(PathOf("state"));

@@ -92,6 +92,15 @@ internal sealed partial class HandlerLoop
         });
     }
 
+    /// <summary>Brings <see cref="States"/> up to date.</summary>
+    public void UpdateStates(long now)
+    {
+        _states = Describe(Scheduler);
+        _hasUpdates = false;
+        _shownChangeCount = Scheduler.ChangeCount;
+        _shownAt = now;
+    }
+
     /// <inheritdoc cref="HandlerRunner.BeginDrain"/>
     public void BeginDrain(bool toTheEnd)
     {
@@ -178,10 +187,7 @@ internal sealed partial class HandlerLoop
         _isRunning = Scheduler.Count > 0;
         if (IsChanged && now >= _shownAt + ShownMilliseconds)
         {
-            _states = Describe(Scheduler);
-            _hasUpdates = false;
-            _shownChangeCount = Scheduler.ChangeCount;
-            _shownAt = now;
+            UpdateStates(now);
         }
     }
 

@@ -110,6 +110,24 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
     /// Any thread.</summary>
     public IReadOnlyList<HandlerState> List() => Loop.States;
 
+    /// <summary>Makes <see cref="List"/> show the handlers of the last <see cref="Configure"/>.</summary>
+    /// <param name="onUpdated">Runs on the handler thread.</param>
+    /// <returns>False if there never was a handler. There is no call then.</returns>
+    public bool TryUpdateList(Action onUpdated)
+    {
+        if (_thread is null)
+        {
+            return false;
+        }
+
+        _inbox.Post(() =>
+        {
+            Loop.UpdateStates(Environment.TickCount64);
+            onUpdated();
+        });
+        return true;
+    }
+
     /// <summary>Runs an action on the handler thread. Any thread.</summary>
     public void Do(Action<HandlerScheduler> work)
     {

@@ -74,7 +74,7 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
 
                 List<string> errors = rejection is null ? _errors : [.. _errors, TagsFailure + rejection];
                 string result = errors.Count == 0 ? ReloadReply.Ok : ReloadReply.Partial;
-                agent.LiveSettings.EndReload(ReloadReply.Of(result, errors, _warnings), response);
+                agent.CompleteReload(ReloadReply.Of(result, errors, _warnings), response);
             });
         return options;
     }

@@ -8,7 +8,6 @@ using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Signing;
 using Serf.Host;
-using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
 using Serf.Rpc.Server;
@@ -96,8 +95,8 @@ internal sealed class LiveSettings(
         return isSame;
     }
 
-    /// <summary>Logs and records the result of a reload, then passes it on.</summary>
-    public void EndReload(ReloadReply reply, Action<ReloadReply, Instant> response)
+    /// <summary>Logs and records the result of a reload.</summary>
+    public void RecordReload(ReloadReply reply)
     {
         string errors = string.Join("; ", reply.Errors).Replace("\n\n", " ", StringComparison.Ordinal);
         (LogLevel level, string text) = reply.Result switch
@@ -115,7 +114,6 @@ internal sealed class LiveSettings(
             new("time", Timestamps.Text(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())),
             new("warnings", $"{reply.Warnings.Count}"),
         ]);
-        response(reply, MonotonicClock.Now);
     }
 
     private void Announce()
