@@ -193,6 +193,33 @@ public sealed class SignedJobTests
         Assert.Equal(1, _jobs.SuccessCountOf(job));
     }
 
+    // A worker may first meet the other one, which has missed the same events, and then get a table before them.
+    [Fact]
+    [Trait("Category", "Long")]
+    public void Workers_that_return_together_refuse_the_replay_of_a_job_that_they_have_missed() =>
+        Assert.All(Enumerable.Range(1, 20), static seed => Assert.Equal(1, SuccessCountAfterReturn((ulong)seed)));
+
+    private static int SuccessCountAfterReturn(ulong seed)
+    {
+        SimCluster cluster = new(SimCluster.NewWorld(seed, machineCountMax: 3));
+        SignedJobs jobs = new(cluster);
+        cluster.Observers.Add(jobs);
+        Machine sender = jobs.AddMachine();
+        List<Machine> workers = [jobs.AddMachine(SignedJobs.Handler), jobs.AddMachine(SignedJobs.Handler)];
+        cluster.Form(3);
+        cluster.Run(5);
+        workers.ForEach(static worker => worker.Agent!.Terminate(leaves: true, static () => { }));
+        cluster.Run(20);
+        UserEvent job = jobs.Send(sender, Signature.EventLimit);
+        jobs.Send(sender, job);
+        cluster.Run(5);
+
+        workers.ForEach(cluster.Start);
+        workers[1].Agent!.Store!.Stall(TimeSpan.FromSeconds(3));
+        cluster.Run(30);
+        return jobs.SuccessCountOf(job);
+    }
+
     private UserEvent FailedJob()
     {
         _cluster.Form(2);

@@ -166,6 +166,19 @@ internal sealed class StoredDelivery
     /// <summary>An event of this node is neither written nor refused yet.</summary>
     public bool IsUnwritten(EventId id) => _eventState.Unwritten.Contains(Unsent.StoredId(id).Time);
 
+    /// <summary>Events up to this Lamport time may be on their way from a member, or to the disk.</summary>
+    public bool IsReceivingUpTo(ulong time)
+    {
+        // A disk may fail for good.
+        if (Writer.IsRejected)
+        {
+            return false;
+        }
+
+        // A busy node always has unwritten events, but soon passes the time.
+        return CatchUp.IsFetching || (Writer.HasUnwritten && Writer.TimeMax < time);
+    }
+
     /// <summary>Resends a written event of this node under a new ID.</summary>
     /// <param name="collision">An equal event, which is sent if the store has dropped this node's.</param>
     /// <inheritdoc cref="Send"/>
