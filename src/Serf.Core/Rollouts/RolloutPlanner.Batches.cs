@@ -63,9 +63,9 @@ internal sealed partial class RolloutPlanner
         }
         else if (decision.Action == NextAction.StopForTaken)
         {
-            // If this try has lost a further server, a lower -expect would only lose the next one.
+            // If this try has lost a further server, or has lowered -expect already, a lower one would lose the next.
             bool hasCrashed = decision.Servers.Exists(static one => one is { Batch: not null, IsAlive: false });
-            string wayPast = !hasCrashed && decision.Servers.TrueForAll(BatchRule.IsFree)
+            string wayPast = !hasCrashed && _rule.SpareCount == 0 && decision.Servers.TrueForAll(BatchRule.IsFree)
                 ? $". If {_options.Label} works on the others, add -expect={SoundCount}"
                 : "";
             StopFor(

@@ -39,6 +39,19 @@ public sealed class AdviceTests : DeployCluster
     }
 
     [Fact]
+    public void The_alarm_of_a_failed_deploy_advises_a_repeat_only_after_a_repair()
+    {
+        Machine web = Server("web", Web);
+        Ship(web, "v1");
+        Write("fail-web-v2", "");
+
+        AssertEnds(1, "has failed on web", Try(web, "v2"));
+
+        AwaitMatch(web, 1, "has stopped. Mend the cause, and repeat its command. To give it up: serf rollback app\n", "kept");
+        AwaitMatch(web, 0, "has stopped. Repeat its command, or run: serf rollback app\n", "top");
+    }
+
+    [Fact]
     public void Neither_servers_that_go_down_in_their_batch_nor_a_refusal_get_the_advice_to_repeat()
     {
         Machine web3 = Server("web3", Web);

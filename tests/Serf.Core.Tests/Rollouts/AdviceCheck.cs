@@ -79,10 +79,12 @@ internal sealed class AdviceCheck(Func<ExampleFleet> prepare, string command)
             return "the way back to the kept version is not named";
         }
 
-        // A new version that has taken a server is more likely to blame than that server.
-        bool isHeldUp = !command.Contains("-node", StringComparison.Ordinal) && (IsRollback || day.Served.TrueForAll(node => node.CanPass(Version)))
+        // A new version that has taken a server is more likely to blame than that server, unless a rollback fails there too.
+        bool mayBlameServer = IsRollback || day.Served.TrueForAll(node => node.CanPass(Version))
+            || (command.Contains("-auto-rollback", StringComparison.Ordinal) && day.TakenCount > 0);
+        bool isHeldUp = !command.Contains("-node", StringComparison.Ordinal) && mayBlameServer
             && fleet.Nodes.Exists(node => node.Serves && node.Version != Version && node.CanPass(Version));
-        return isHeldUp && !Says(fleet, "add -expect|outage|serf run -stop") ? "no way past the sick server is named" : null;
+        return isHeldUp && !Says(fleet, "add -expect|looks like an outage|serf run -stop") ? "no way past the sick server is named" : null;
     }
 
     /// <returns>The command that the line names, as an example has it; null for none.</returns>

@@ -18,7 +18,7 @@ internal sealed partial record Advice(string Text, TypedCommand Command, bool Ne
     [GeneratedRegex("^Mend |After the outage")]
     private static partial Regex Repair { get; }
 
-    [GeneratedRegex("is not to blame|works on the others|in spite of a broken node")]
+    [GeneratedRegex("works on the others|in spite of a broken node")]
     private static partial Regex ServerCondition { get; }
 
     [GeneratedRegex("^To (finish|try again)")]
@@ -39,7 +39,8 @@ internal sealed partial record Advice(string Text, TypedCommand Command, bool Ne
                 || (line.StartsWith("To finish", StringComparison.Ordinal) && lines.Exists(Repair.IsMatch));
             foreach (Match command in WholeCommand.Matches(line))
             {
-                yield return new(line, TypedCommand.Parse(command.Value, name), needsRepair);
+                bool givesUp = line[..command.Index].EndsWith("To give it up: ", StringComparison.Ordinal);
+                yield return new(line, TypedCommand.Parse(command.Value, name), needsRepair && !givesUp);
             }
 
             if (AddedFlag.Match(line) is { Success: true } flag)

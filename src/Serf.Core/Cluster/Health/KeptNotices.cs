@@ -77,11 +77,20 @@ internal static class KeptNotices
         return failure is null ? notice : notice with { Remedy = failure.Remedy };
     }
 
-    /// <summary>Scripts know one text for a trial, and for a stopped deploy that can be finished like one.</summary>
-    public static string LineForScripts(Alarm notice) =>
-        notice.Remedy.StartsWith(Remedies.Finish, StringComparison.Ordinal)
-            ? $"a rollout of {notice.Name} has not finished, and has stopped or is a trial. {notice.Remedy}"
-            : notice.Line;
+    public static string LineForScripts(Alarm notice)
+    {
+        // Scripts know one text for a trial, and for a stopped deploy that can be finished like one.
+        if (notice.Remedy.StartsWith(Remedies.Finish, StringComparison.Ordinal))
+        {
+            return $"a rollout of {notice.Name} has not finished, and has stopped or is a trial. {notice.Remedy}";
+        }
+
+        // They also know the commands without their conditions, which stderr has.
+        string remedy = notice.Remedy
+            .Replace(Remedies.RepeatOrGiveUp, Remedies.RepeatOrRun, StringComparison.Ordinal)
+            .Replace(Remedies.OutageFirst + ". ", "", StringComparison.Ordinal);
+        return (notice with { Remedy = remedy }).Line;
+    }
 
     private static Alarm OfUnfinished(KeptStatus status, TurnReport turns)
     {

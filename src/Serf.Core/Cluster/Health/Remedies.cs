@@ -14,6 +14,8 @@ internal static class Remedies
 {
     public const string Repeat = "Mend the cause, and repeat its command";
     public const string RepeatOrRun = "Repeat its command, or run: ";
+    public const string RepeatOrGiveUp = Repeat + ". To give it up: ";
+    public const string OutageFirst = "If an outage is the cause, mend that first";
     public const string Finish = "Finish: ";
     public const string Wait = "It ends when the catch-up has finished. To see what runs and who waits: serf kept";
 
@@ -54,7 +56,7 @@ internal static class Remedies
     public static string OfUnfinished(KeptStatus status) => RepeatOrRun + Undo(status);
 
     /// <summary>For a version that has failed, and is not kept.</summary>
-    public static string OfAttempt(KeptStatus status) => $"{Repeat}. To give it up: {Undo(status)}";
+    public static string OfAttempt(KeptStatus status) => RepeatOrGiveUp + Undo(status);
 
     /// <summary>The version may have taken these nodes down, and a repeat would take the next.</summary>
     public static string OfLostNodes(KeptStatus status, List<string> nodes) =>
@@ -72,7 +74,7 @@ internal static class Remedies
         $"Check that, then repeat its command. To give it up: serf rollback {KeptVersionOf(status)}";
 
     public static string OfFailedCheck(KeptStatus status) =>
-        $"To install it again: serf deploy -force {KeptVersionOf(status)}";
+        $"{OutageFirst}. To install it again: serf deploy -force {KeptVersionOf(status)}";
 
     /// <summary>Which command repeats a kept version where it has failed. Verdicts name the same one.</summary>
     public static bool IsRepeatedByRollback(UserEvent version) =>
@@ -92,7 +94,8 @@ internal static class Remedies
     {
         if (status.IsUnfinished || status.Record is null)
         {
-            return OfUnfinished(status);
+            bool hasFailed = status.IsDeploy && status.Nodes.Exists(static one => one.State == KeptNode.Failed);
+            return hasFailed ? OfAttempt(status) : OfUnfinished(status);
         }
 
         string install = $"serf {(status.IsDeploy ? "deploy" : "rollback")} {KeptVersionOf(status)}";

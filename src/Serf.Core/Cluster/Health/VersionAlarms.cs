@@ -28,6 +28,10 @@ internal sealed class VersionAlarms(
     public IEnumerable<Alarm> Notices =>
         KeptNotices.Of(status, turns, KeptNotices.OfTrial(status, _trial)).Concat(FailedChecks());
 
+    // The last rollout is neither of a new version nor a rollback to an earlier one.
+    private bool IsReturning => status.Versions is [{ } kept, ..] && status.UndoSerial == kept.Serial
+        && status.Attempt?.Serial != status.Serial;
+
     /// <summary>A rollout goes on, so it is too early to compare.</summary>
     public bool IsChanging()
     {
@@ -147,8 +151,8 @@ internal sealed class VersionAlarms(
             return Remedies.OfInstallation(status, RecordOf(busy.Name)!.Mark.Event);
         }
 
-        // The way back has been tried.
-        if (status.IsUnfinished && nodes.Exists(HasFailedKeptVersion))
+        // The way back has been tried, on these nodes or on one that goes before them.
+        if (status.IsUnfinished && (IsReturning ? status.Nodes : nodes).Exists(HasFailedKeptVersion))
         {
             return Remedies.OfFailedReturn(status);
         }

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
@@ -12,6 +13,37 @@ internal sealed partial class KeptVerdict
 
     // A repeat would be refused again, or would go on without the server that is down, and take the next one.
     private bool MayRepeat => GoneDown.Count == 0 && (facts.Refusal.Length == 0 || facts.MayHaveChanged);
+
+    // The rollout has left servers untried, and those that have failed may be to blame.
+    private bool MayGoPast
+    {
+        get
+        {
+            if (facts is not { End: RolloutEnd.Failed, IsSuperseded: false, Failures: [_, ..], SoundCount: > 0 })
+            {
+                return false;
+            }
+
+            // The first needs -force, and the explanation of the second names -expect itself.
+            if (NeedsForce || facts.Stop == StopReason.NoSuccessSinceFailure)
+            {
+                return false;
+            }
+
+            // The next server would probably be lost too.
+            if (GoneDown.Count > 0 || facts.LooksLikeOutage)
+            {
+                return false;
+            }
+
+            // Only -force has work left on servers that have the kept version.
+            return !OthersHaveKeptVersion || facts is { Version.Details.IsForced: true, UnbegunCount: > 0 };
+        }
+    }
+
+    private bool OthersHaveKeptVersion => facts is { IsRepeat: true, Status.IsUnfinished: false }
+        && facts.Status.Nodes.TrueForAll(
+            node => node.State is KeptNode.Current or KeptNode.Down || facts.FailureOn(node.Name) is not null);
 
     private List<ServerFailure> GoneDown =>
         facts.End == RolloutEnd.Failed ? facts.Failures.FindAll(static one => one.HasGoneDown) : [];
@@ -45,6 +77,11 @@ internal sealed partial class KeptVerdict
             ];
         }
 
+        if (NeedsForce)
+        {
+            return [Remedies.OutageFirst + ": with -force, a server is out of service until it passes"];
+        }
+
         // A terminal says so beside the command.
         return facts.IsRollback && IsLog ? ["Mend the cause before you finish the rollback"] : [];
     }
@@ -52,28 +89,15 @@ internal sealed partial class KeptVerdict
     // How to go on if a server is to blame, and not the version.
     private List<string> WaysPast()
     {
-        if (facts is not { End: RolloutEnd.Failed, IsSuperseded: false, Failures: [_, ..], SoundCount: > 0 })
+        if (!MayGoPast)
         {
             return [];
         }
 
-        // The explanation of this stop names -expect itself.
-        if (NeedsForce || facts.Stop == StopReason.NoSuccessSinceFailure)
+        // Their tags do not show that the version still works.
+        if (OthersHaveKeptVersion && facts.Succeeded.Count == 0)
         {
-            return [];
-        }
-
-        // The next server would probably be lost too.
-        if (GoneDown.Count > 0 || facts.LooksLikeOutage)
-        {
-            return [];
-        }
-
-        // All others have the version, and it is kept already.
-        if (facts is { IsRepeat: true, Status.IsUnfinished: false } && facts.Status.Nodes.TrueForAll(
-            node => node.State is KeptNode.Current or KeptNode.Down || facts.FailureOn(node.Name) is not null))
-        {
-            return [];
+            return WayPastFirstBatch();
         }
 
         if (facts.WorksSomewhere)
@@ -94,17 +118,19 @@ internal sealed partial class KeptVerdict
     // A server that fails the rollback too will stop the next deploy.
     private List<string> WaysPastAfter(KeptVerdict back)
     {
-        if (WaysPast() is not [_, ..] ways)
+        if (!MayGoPast)
         {
             return [];
         }
+
+        List<string> ways = WaysPast();
 
         // One that has passed it is not broken, unless only the deploy has a check that would show it.
         List<ServerFailure> broken = back.Facts.Failures;
         if (!broken.Exists(one => facts.FailureOn(one.Node) is not null))
         {
             bool isUnchecked = facts.Version.Details?.Health is not null && back.Facts.Version.Details?.Health is null;
-            return isUnchecked && !broken.Exists(static one => one.HasServed)
+            return isUnchecked && ways.Count > 0 && !broken.Exists(static one => one.HasServed)
                 ? [WayWithout(facts.Failures, facts.SoundCount)]
                 : [];
         }
@@ -112,13 +138,18 @@ internal sealed partial class KeptVerdict
         List<ServerFailure> further = broken.FindAll(one => one.HasServed && facts.FailureOn(one.Node) is null);
         if (further.Count == 0)
         {
-            return ways;
+            return ways.Count > 0 ? ways : WayPastFirstBatch();
         }
 
         // The rollback has lost servers that the deploy had counted on, so this may be an outage.
         int count = facts.SoundCount - further.Count;
         return count > 0 && !further.Exists(static one => one.HasGoneDown) ? [WayWithout(broken, count)] : [];
     }
+
+    // An outage looks the same as a broken server. If a second batch has failed too, it is the likelier cause.
+    private List<string> WayPastFirstBatch() => facts.Failures.TrueForAll(one => one.Event == facts.Failures[0].Event)
+        ? [Remedies.OutageFirst, WayWithout(facts.Failures, facts.SoundCount)]
+        : [];
 
     private string WayWithout(List<ServerFailure> broken, int count) =>
         $"If {facts.Label} works on the others, go on without {NamesOf(broken)}: add -expect={count}";

@@ -188,7 +188,9 @@ public sealed class AlarmRulesTests
     {
         Node("web1", KeptBatch(1, RecordState.Failed) with { Failure = HealthWait.NotPassed });
         KeepV1(isUnfinished: false, new KeptNode("web1", KeptNode.Current, "v1"));
-        Assert.Equal("To install it again: serf deploy -force deploy v1", Assert.Single(Report().Alarms).Remedy);
+        Assert.Equal(
+            "If an outage is the cause, mend that first. To install it again: serf deploy -force deploy v1",
+            Assert.Single(Report().Alarms).Remedy);
 
         _summaries["web1"].Records[0] = KeptBatch(1, RecordState.Ok);
         Assert.Empty(Alarms());
@@ -220,6 +222,18 @@ public sealed class AlarmRulesTests
 
         Assert.Equal(remedy, Assert.Single(Report().Alarms).Remedy);
         Assert.Equal(remedy, Assert.Single(Report().Notices).Remedy);
+    }
+
+    [Fact]
+    public void No_alarm_advises_a_plain_repeat_of_a_way_back_that_has_failed()
+    {
+        Node("web1", KeptBatch(1, RecordState.Failed));
+        Node("web2", KeptBatch(2, RecordState.Ok));
+        KeepV1(isUnfinished: true, new("web1", KeptNode.Failed, ""), new("web2", KeptNode.Differs, "v2"));
+        _kept[0] = _kept[0] with { UndoSerial = 1 };
+
+        Assert.Equal(2, Report().Alarms.Count);
+        Assert.All(Report().Alarms, static one => Assert.Equal("Mend the cause, and run: serf rollback deploy v1", one.Remedy));
     }
 
     [Theory]
