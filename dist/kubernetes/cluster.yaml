@@ -73,7 +73,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           # Every agent holds every waiting job, and this is enough for a full queue of the default size. Without
-          # queues, 32Mi is enough. If you set a limit, add what your handlers need.
+          # queues, 32Mi is enough. If you set a limit, add 32Mi for signed jobs, and what your handlers need.
           resources:
             requests: {cpu: 10m, memory: 96Mi}
           securityContext:

@@ -56,6 +56,15 @@ internal sealed partial class RolloutPlanner
             yield break;
         }
 
+        // Two clients have looked at the same instant. This one now sees the other's migration, and waits for it.
+        if (before.Report is { Results: [{ Failure: FailureText.BehindMigration }] })
+        {
+            Before = null;
+            yield return Do(Review(updates: true));
+            yield return Do(RunBefore());
+            yield break;
+        }
+
         BeforeOutput = before.Report is { Results: [.., { } last] } ? last.Output : [];
         string cause = HeldNode.FailureOf(before.Report);
         bool isKnown = before.Report is

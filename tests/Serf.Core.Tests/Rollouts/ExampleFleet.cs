@@ -127,7 +127,7 @@ internal sealed class ExampleFleet
             case BeforeStep before:
                 Output.Add($"before {before.Member.Name}");
                 before.Id = new(++_lamportTime, 1);
-                before.Report = Ended(_nodes[$"{before.Member.Name}"].Traits.Has("fails") ? FailureText.Exit(1) : "");
+                before.Report = Ended(_nodes[$"{before.Member.Name}"].Migrate());
                 break;
             case UploadStep:
                 Output.Add("upload");

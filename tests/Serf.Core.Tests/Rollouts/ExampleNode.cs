@@ -169,6 +169,18 @@ internal sealed class ExampleNode(string name)
         return IsAlive && !Array.Exists(faults, Traits.Has);
     }
 
+    /// <returns>The failure of a <c>-before</c>; empty for none.</returns>
+    public string Migrate()
+    {
+        if (Traits.Has("migrates"))
+        {
+            Traits = new([]);
+            return FailureText.BehindMigration;
+        }
+
+        return Traits.Has("fails") ? FailureText.Exit(1) : "";
+    }
+
     public void CatchUp(UserEvent kept, Instant now)
     {
         _ = Run(kept, now);

@@ -95,7 +95,7 @@ internal sealed class CommandRunner(
 
         while (_migrations.FindOverdue(Host.Now) is { } run)
         {
-            FailUnstarted(run, "not started in time, because another -before of this name was running");
+            FailUnstarted(run, FailureText.BehindMigration);
         }
 
         return _migrations.Deadline;

@@ -27,6 +27,8 @@ internal static class FailureText
 
     public const string LaterRollout = "skipped, because a later rollout replaces it";
 
+    public const string BehindMigration = "not started in time, because another -before of this name was running";
+
     /// <summary>The reason for a refusal of the kind <see cref="FailureKind.RefusedByNewAgent"/>.</summary>
     public const string SignedBeforeStart = "it was signed before this agent started";
 

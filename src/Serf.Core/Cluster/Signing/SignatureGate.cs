@@ -295,10 +295,6 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
             ? Expired
             : RejectionOf(command.Admission, _signers.OfCommands, wallTime);
 
-    /// <summary>Checks only that the key of an admitted command is still listed. On the handlers' thread.</summary>
-    public string? RejectionOfSigner(UserEvent command, long wallTime) =>
-        RejectionOf(command.Admission! with { Validity = Validity.Always }, _signers.OfCommands, wallTime);
-
     /// <summary>
     /// A signature of the run is not on the disk yet. After a crash, a replay would run again. May be called
     /// from any thread.
