@@ -73,8 +73,20 @@ internal static class Remedies
     public static string OfStoppedAttempt(KeptStatus status) =>
         $"Check that, then repeat its command. To give it up: serf rollback {KeptVersionOf(status)}";
 
-    public static string OfFailedCheck(KeptStatus status) =>
-        $"{OutageFirst}. To install it again: serf deploy -force {KeptVersionOf(status)}";
+    public static string OfFailedCheck(KeptStatus status) => CautionBeforeForce(status)
+        ?? $"{OutageFirst}. To install it again: serf deploy -force {KeptVersionOf(status)}";
+
+    /// <summary>A version can be kept although it has taken a node down. It could take the next.</summary>
+    /// <returns>Null unless a node is down that has not passed the kept version.</returns>
+    public static string? CautionBeforeForce(KeptStatus status)
+    {
+        List<string> down = status.Nodes
+            .FindAll(node => node.State == KeptNode.Down && node.Version != status.Versions[0].Label)
+            .ConvertAll(static node => node.Name);
+        return down.Count == 0
+            ? null
+            : $"Find out what has taken {NameList.Of(down)} down, before you install it again with -force";
+    }
 
     /// <summary>Which command repeats a kept version where it has failed. Verdicts name the same one.</summary>
     public static bool IsRepeatedByRollback(UserEvent version) =>

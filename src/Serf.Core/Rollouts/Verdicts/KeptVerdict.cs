@@ -34,7 +34,8 @@ internal sealed partial class KeptVerdict(RolloutFacts facts, INextCommands next
     private bool NeedsForce =>
         facts.IsRepeat && GoneDown.Count == 0 && facts.Failures.Exists(static one => one.WasSkipped);
 
-    private string ForceAdvice => "To install it again: " + next.Deploy("-force " + ArgumentsOf(facts.Label));
+    private string ForceAdvice => Remedies.CautionBeforeForce(facts.Earlier!)
+        ?? "To install it again: " + next.Deploy("-force " + ArgumentsOf(facts.Label));
 
     /// <param name="rollsBack">The client goes back by itself, so the user needs no command for that.</param>
     public List<string> Lines(bool rollsBack = false) => facts.End switch

@@ -224,6 +224,17 @@ public sealed class AlarmRulesTests
         Assert.Equal(remedy, Assert.Single(Report().Notices).Remedy);
     }
 
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("v1", true)]
+    public void Force_is_not_advised_while_a_node_is_down_that_has_not_passed_the_version(string version, bool isAdvised)
+    {
+        Node("web1", KeptBatch(1, RecordState.Failed) with { Failure = HealthWait.NotPassed });
+        KeepV1(isUnfinished: false, new("web1", KeptNode.Current, "v1"), new("web2", KeptNode.Down, version));
+
+        Assert.Equal(isAdvised, Assert.Single(Report().Alarms).Remedy.Contains("serf deploy -force", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void No_alarm_advises_a_plain_repeat_of_a_way_back_that_has_failed()
     {
