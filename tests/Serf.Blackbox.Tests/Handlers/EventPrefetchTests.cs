@@ -95,6 +95,20 @@ public sealed class EventPrefetchTests : MixedTest
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void After_a_failure_events_come_alone_until_one_succeeds(bool hasStore)
+    {
+        const string Payloads = "a b c error1 error2 d e f";
+        Agent agent = Life(hasStore);
+
+        Backlog(agent, Payloads);
+
+        AssertRan(agent, Payloads);
+        Assert.Equal(["a", "b", "c", "e"], Recorded("ahead"));
+    }
+
+    [Theory]
     [InlineData(true, "hold", "hold a b c")]
     [InlineData(false, "hold", "hold a b c")]
     [InlineData(true, "hold-exit", "hold-exit")]

@@ -107,6 +107,9 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// <summary>One of its filters has <c>prefetch</c>, or had it before a reload.</summary>
     public bool HasHadPrefetch { get; set; }
 
+    /// <summary>The last run of a user event has failed, and not for the event itself.</summary>
+    public bool IsFailing { get; set; }
+
     /// <summary>Without jobs, which the work queue counts.</summary>
     public int PrefetchedEventCount => TakesJobs ? 0 : Prefetched.Count;
 

@@ -371,6 +371,7 @@ internal sealed class HandlerScheduler(
         if (userEvent is not null && !script.TakesJobs)
         {
             KeptRuns.End(script, invocation, outcome);
+            script.IsFailing = outcome is { IsSuccess: false, IsFinal: false };
         }
 
         bool isOver = EndStored(script, invocation, ref outcome);
@@ -631,6 +632,12 @@ internal sealed class HandlerScheduler(
 
         // Another rule for the same command has no-repeat, and a crash would repeat the batch.
         if (queue.IsOnce)
+        {
+            return false;
+        }
+
+        // A batch shares one pause before its retries, so an outage would use up those of many events at once.
+        if (queue.IsFailing)
         {
             return false;
         }
