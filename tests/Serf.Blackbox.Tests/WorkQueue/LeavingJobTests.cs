@@ -18,6 +18,21 @@ public sealed class LeavingJobTests : BlackboxTest
     public void The_result_is_that_of_the_handler(string flag, string state) =>
         Assert.Matches("(?s)State: +" + state, RunJob(flag));
 
+    [Theory]
+    [InlineData(0, "n1: ok")]
+    [InlineData(1, "n1: failed.*exit status 1")]
+    public void A_sender_that_waits_gets_the_result(int code, string line)
+    {
+        Agent worker = Start(
+            "n1", $"-event-store={PathOf("store")}", $"-event-handler=one:retire=sleep 3; '{Binaries.Ours}' leave; sleep 2; exit {code}");
+        Agent other = Start("n2", $"-event-store={PathOf("other")}", $"-join={worker.Gossip}");
+
+        CliResult result = other.Cli("event", "-wait", "retire");
+
+        Assert.Matches(line, result.Output);
+        Assert.Equal(code, result.ExitCode);
+    }
+
     [Fact]
     public void A_job_that_waits_for_the_end_of_its_agent_continues_and_counts_as_done()
     {

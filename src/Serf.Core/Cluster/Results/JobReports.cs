@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
 
 namespace Serf.Cluster.Results;
 
@@ -9,6 +10,21 @@ namespace Serf.Cluster.Results;
 internal sealed class JobReports(SerfNode node, IHostClock clock)
 {
     private IJobQueues Jobs => node.Jobs;
+
+    /// <summary>What every member knows of the last run of a job. It lacks the command and the output.</summary>
+    /// <returns>Null unless the job has succeeded or failed on this worker.</returns>
+    public static HandlerResult? ResultInQueue(IJobQueues jobs, EventId id, ByteString worker)
+    {
+        uint hash = EventOrigin.HashOf(worker.Span);
+        if (jobs.Find(id)?.State is { Phase: JobPhase.Failed } state && state.Node == hash)
+        {
+            return new("", state.RunCount, ReasonOf(state), default, state.At, [], IsOver: true);
+        }
+
+        return jobs.FindEnd(id) is { Outcome: JobOutcome.Ok } end && end.Node == hash
+            ? new("", Attempt: 1, Failure: "", default, end.At, [], IsOver: true)
+            : null;
+    }
 
     /// <returns>Null unless the event is an open or failed job.</returns>
     public JobInfo? Find(EventId id) => Jobs.Find(id) is { } job && Jobs.IsQueue(job.Event.Name) ? job : null;

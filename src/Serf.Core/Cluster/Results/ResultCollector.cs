@@ -532,7 +532,7 @@ internal sealed class ResultCollector(
         // A member that is down may stay down for days. It can be asked for its results when it is back.
         if (member.Status != MemberStatus.Alive)
         {
-            return false;
+            return pending.Follows && workQueue.Leaving.AwaitsResult(pending.Id, name);
         }
 
         // A disk may stay broken as long. The node is still asked while the others are waited for.
@@ -573,6 +573,13 @@ internal sealed class ResultCollector(
         if (isAlive && last.IsJob)
         {
             return last;
+        }
+
+        // A worker that has left cannot be asked, but has told all members how its job has ended.
+        if (last.IsJob && member is { Status: MemberStatus.Left }
+            && JobReports.ResultInQueue(workQueue.Administration, pending.Id, name) is { } result)
+        {
+            return last with { State = RunState.Ended, Results = [result] };
         }
 
         // A job needs no particular node.

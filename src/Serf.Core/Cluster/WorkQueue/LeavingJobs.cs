@@ -88,6 +88,9 @@ internal sealed class LeavingJobs(
         DueAt = Instant.Min(DueAt, now + _interval);
     }
 
+    public bool AwaitsResult(EventId id, ByteString worker) =>
+        table.Find(id)?.State is { IsLeaving: true } state && state.Node == EventOrigin.HashOf(worker.Span);
+
     /// <summary>Passes awaited results on to all members. Their sender may be forgotten already.</summary>
     public void HandleResults(JobUpdates results, ReadOnlySpan<byte> from, Instant now)
     {
