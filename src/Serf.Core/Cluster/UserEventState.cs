@@ -56,7 +56,7 @@ internal sealed class UserEventState(EventBuffer buffer)
     /// <summary>Missed events are being fetched from another node's event store.</summary>
     public bool IsCatchingUp { get; set; }
 
-    /// <summary>The time after the latest event that was fetched from another node's event store.</summary>
+    /// <summary>The time after the latest event that was read from an event store, this node's or another's.</summary>
     public ulong FetchedUntil { get; set; }
 
     /// <summary>When the last event was accepted.</summary>

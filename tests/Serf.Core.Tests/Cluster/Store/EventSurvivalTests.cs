@@ -402,6 +402,22 @@ public class EventSurvivalTests
         Assert.Empty(_world.Hosts[0].Serf.Losses());
     }
 
+    [Fact]
+    public void A_node_that_restarts_with_more_events_than_its_buffer_holds_has_not_missed_them()
+    {
+        _options = _options with { EventBufferCount = 1000 };
+        Begin(2, 31);
+        Send(_world.Hosts[0], 3000);
+        _world.Run(5);
+
+        End(_world.Hosts[1], leaves: false);
+        Start("n1", _world.Hosts[0]);
+        _world.Run(61);
+
+        Assert.Equal(3000, Delivered("n1").Count);
+        Assert.Empty(_world.Hosts[1].Serf.Losses());
+    }
+
     private List<string> Delivered(string name)
     {
         foreach (SerfHost host in _world.Hosts)
