@@ -65,8 +65,9 @@ internal sealed partial class RolloutPlanner
         {
             // If this try has lost a further server, or has lowered -expect already, a lower one would lose the next.
             bool hasCrashed = decision.Servers.Exists(static one => one is { Batch: not null, IsAlive: false });
+            string risk = SoundCount == 1 ? "risk the last server: " : "";
             string wayPast = !hasCrashed && _rule.SpareCount == 0 && decision.Servers.TrueForAll(BatchRule.IsFree)
-                ? $". If {_options.Label} works on the others, add -expect={SoundCount}"
+                ? $". If {_options.Label} works on the others, {risk}add -expect={SoundCount}"
                 : "";
             StopFor(
                 StopReason.NoSuccessSinceFailure,

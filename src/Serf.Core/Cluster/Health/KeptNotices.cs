@@ -85,10 +85,8 @@ internal static class KeptNotices
             return $"a rollout of {notice.Name} has not finished, and has stopped or is a trial. {notice.Remedy}";
         }
 
-        // They also know the commands without their conditions, which stderr has.
-        string remedy = notice.Remedy
-            .Replace(Remedies.RepeatOrGiveUp, Remedies.RepeatOrRun, StringComparison.Ordinal)
-            .Replace(Remedies.OutageFirst + ". ", "", StringComparison.Ordinal);
+        // They also know this command without its condition, which stderr has.
+        string remedy = notice.Remedy.Replace(Remedies.OutageFirst + ". ", "", StringComparison.Ordinal);
         return (notice with { Remedy = remedy }).Line;
     }
 

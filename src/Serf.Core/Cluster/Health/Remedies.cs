@@ -14,7 +14,6 @@ internal static class Remedies
 {
     public const string Repeat = "Mend the cause, and repeat its command";
     public const string RepeatOrRun = "Repeat its command, or run: ";
-    public const string RepeatOrGiveUp = Repeat + ". To give it up: ";
     public const string OutageFirst = "If an outage is the cause, mend that first";
     public const string Finish = "Finish: ";
     public const string Wait = "It ends when the catch-up has finished. To see what runs and who waits: serf kept";
@@ -56,7 +55,7 @@ internal static class Remedies
     public static string OfUnfinished(KeptStatus status) => RepeatOrRun + Undo(status);
 
     /// <summary>For a version that has failed, and is not kept.</summary>
-    public static string OfAttempt(KeptStatus status) => RepeatOrGiveUp + Undo(status);
+    public static string OfAttempt(KeptStatus status) => $"{Repeat}. To give it up: {Undo(status)}";
 
     /// <summary>The version may have taken these nodes down, and a repeat would take the next.</summary>
     public static string OfLostNodes(KeptStatus status, List<string> nodes) =>

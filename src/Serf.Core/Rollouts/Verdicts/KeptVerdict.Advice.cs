@@ -105,15 +105,25 @@ internal sealed partial class KeptVerdict
             return [$"To go on in spite of a broken node, add -expect={facts.SoundCount}"];
         }
 
-        string names = NamesOf(facts.Failures);
         if (facts.Failures.TrueForAll(static one => one.WasSick))
         {
-            return [$"{names} had failed before too. To try {facts.Label} elsewhere, add -expect={facts.SoundCount}"];
+            string way = facts.SoundCount == 1
+                ? WayWithout(facts.Failures, count: 1)
+                : $"To try {facts.Label} elsewhere, add -expect={facts.SoundCount}";
+            return [$"{NamesOf(facts.Failures)} had failed before too. {way}"];
         }
 
         // It has worked once. Only the user can tell whether it still does.
-        return facts.IsRollback ? [WayWithout(facts.Failures, facts.SoundCount)] : [];
+        if (facts.IsRollback)
+        {
+            return [WayWithout(facts.Failures, facts.SoundCount)];
+        }
+
+        return facts.Failures.TrueForAll(HadFailedKeptVersion) ? WayPastFirstBatch() : [];
     }
+
+    private bool HadFailedKeptVersion(ServerFailure server) => facts.Earlier is { IsUnfinished: false } earlier
+        && earlier.Nodes.Exists(node => node.Name == server.Node && node.State == KeptNode.Failed);
 
     // A server that fails the rollback too will stop the next deploy.
     private List<string> WaysPastAfter(KeptVerdict back)
@@ -151,8 +161,11 @@ internal sealed partial class KeptVerdict
         ? [Remedies.OutageFirst, WayWithout(facts.Failures, facts.SoundCount)]
         : [];
 
-    private string WayWithout(List<ServerFailure> broken, int count) =>
-        $"If {facts.Label} works on the others, go on without {NamesOf(broken)}: add -expect={count}";
+    private string WayWithout(List<ServerFailure> broken, int count)
+    {
+        string risk = count == 1 ? ", at the risk of the last server" : "";
+        return $"If {facts.Label} works on the others, go on without {NamesOf(broken)}{risk}: add -expect={count}";
+    }
 
     private List<string> Advice(bool rollsBack)
     {

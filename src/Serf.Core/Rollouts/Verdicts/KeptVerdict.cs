@@ -116,7 +116,8 @@ internal sealed partial class KeptVerdict(RolloutFacts facts, INextCommands next
     {
         if (facts.End == RolloutEnd.KeptWithoutSick)
         {
-            string error = $"Error: {Name} is rolled back{Exceptions()}";
+            string shortfall = facts.Failures.Count > 0 ? Exceptions() : ", but on fewer servers than -expect asks for";
+            string error = $"Error: {Name} is rolled back{shortfall}";
             return IsLog
                 ? [KeptLine(), error, .. Causes(), Fleet, .. Remains()]
                 : [.. Causes(), .. Summary(error + "."), .. Remains()];

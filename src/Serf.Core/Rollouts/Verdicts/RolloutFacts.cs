@@ -93,10 +93,10 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
         }
     }
 
-    /// <summary>A rollback passes neither where another version has failed, nor on a server that has served.</summary>
+    /// <summary>A rollback fails where another version has failed, and also on a serving server, or on all.</summary>
     public bool LooksLikeOutage => IsRollback && End == RolloutEnd.Failed && Succeeded.Count == 0
         && Failures.Exists(static one => one is { WasSick: true, IsUntouched: false })
-        && Failures.Exists(static one => one.HasServed);
+        && (Failures.Exists(static one => one.HasServed) || (SoundCount == 0 && Failures.Count > 1));
 
     /// <param name="end">Holds unless a record was sent.</param>
     /// <param name="batches">Null if it has not come to them.</param>

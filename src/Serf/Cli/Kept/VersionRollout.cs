@@ -54,10 +54,11 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
         KeptDetails details = flags.Rollout.AddTo(version.Details) with { IsForced = flags.IsForced.Value };
         new ClusterSelection(context, client, version.Target).RequireReadableTarget(client.MembersOfCluster());
         EventTarget target = kept.Plan(version with { Details = details });
-        if (IsAutomatic && ExpectFlag.Parse(flags.Expect) is { } goal && !kept.Planner.CanReach(goal))
+        bool isReachable = ExpectFlag.Parse(flags.Expect) is not { } goal || kept.Planner.CanReach(goal);
+        Next.RepeatsExpect = isReachable;
+        if (IsAutomatic && !isReachable)
         {
             flags.Expect.Value = "alive";
-            Next.RepeatsExpect = false;
         }
 
         uint lifetime = target.IsDeploy ? (uint)Math.Ceiling(flags.Expires.Value.TotalSeconds) : 0;

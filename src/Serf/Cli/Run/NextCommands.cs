@@ -9,7 +9,7 @@ namespace Serf.Cli.Run;
 /// <param name="words">The flags of <c>serf run</c>, as they were typed.</param>
 internal sealed class NextCommands(FlagSet flags, string[] words) : INextCommands
 {
-    /// <summary>False if a rollback has not used the <c>-expect</c> that was typed.</summary>
+    /// <summary>False if the live servers cannot reach the <c>-expect</c> that was typed.</summary>
     public bool RepeatsExpect { get; set; } = true;
 
     public string Quote(string word) => ShellWord.Of(word);

@@ -276,7 +276,10 @@ internal static class TopLayout
         }
 
         table.End(["KEPT", .. KeptList.VersionHeading]);
-        foreach (Alarm notice in statuses.SelectMany(status => KeptList.NoticesOf(status, report)))
+
+        // Scripts know the notices as they are without the remedies of the alarms.
+        AlarmReport known = isForScript ? report with { Alarms = [] } : report;
+        foreach (Alarm notice in statuses.SelectMany(status => KeptList.NoticesOf(status, known)))
         {
             table.AddWrapped(Colour.Warning, isForScript ? KeptNotices.LineForScripts(notice) : notice.Line);
         }
