@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
@@ -26,7 +27,7 @@ internal sealed class AdviceChecker(SimCluster cluster, ServiceLog log, KeptWork
     {
         for (int count = 0; count < CommandCountMax && app.LastClient.HasFailed && cluster.AnyAgent() is { } agent; count++)
         {
-            List<Advice> offered = Read(agent).FindAll(one => one.AppliesTo(scope));
+            List<Advice> offered = Read(agent).FindAll(one => one.AppliesTo(scope) && !SaysToWait(one));
             if (offered.Count == 0)
             {
                 return;
@@ -44,6 +45,11 @@ internal sealed class AdviceChecker(SimCluster cluster, ServiceLog log, KeptWork
         && SimVersion.Of(one.Event) == SimVersion.Of(other.Event) && IsForced(one) == IsForced(other);
 
     private static bool IsForced(SimRun run) => run.Event.Details is { IsForced: true };
+
+    // The command is for a run that hangs, and the run that it names does not.
+    private bool SaysToWait(Advice advice) => cluster.Machines.SelectMany(static machine => machine.Runs).Any(
+        run => !run.Invocation.IsCheck && run.Duration < OutageScenes.HangTime
+            && advice.Text.Contains($"If it hangs: serf run -stop={run.Event.Id} ", StringComparison.Ordinal));
 
     private List<Advice> Read(SimAgent agent)
     {

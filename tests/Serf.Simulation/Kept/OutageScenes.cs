@@ -19,6 +19,8 @@ internal sealed class OutageScenes(SimCluster cluster, RolloutClients clients, K
     private readonly AdviceChecker _advice = new(cluster, clients.Log, app);
     private Action<SimRun>? _fault;
 
+    public static TimeSpan HangTime => TimeSpan.FromSeconds(40);
+
     private SimRandom Random => cluster.Random;
 
     private SimAgent Entry => cluster.AnyAgent()!;
@@ -176,7 +178,7 @@ internal sealed class OutageScenes(SimCluster cluster, RolloutClients clients, K
 
     private static void FailCheck(SimRun run) => run.Failure = run.Invocation.IsCheck ? SimRun.ExitFailure : run.Failure;
 
-    private static void Hang(SimRun run) => (run.Duration, run.Failure) = (TimeSpan.FromSeconds(40), SimRun.ExitFailure);
+    private static void Hang(SimRun run) => (run.Duration, run.Failure) = (HangTime, SimRun.ExitFailure);
 
     private static Action<SimRun> On(KeptWorkload name, List<Machine> machines, Action<SimRun> fail) => run =>
     {
