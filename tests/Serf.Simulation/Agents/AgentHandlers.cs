@@ -100,6 +100,10 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
     /// <summary>A handler runs for the event, or has yet to.</summary>
     public bool IsPending(UserEvent userEvent) => _scheduler.Table.Describe(userEvent).IsPending;
 
+    /// <summary>A handler has yet to run this rollout of a kept event, or to run it again.</summary>
+    public bool IsBehind(ByteString name, ulong serial) => _scheduler.Table.Queues
+        .Exists(queue => queue.Stored?.Checkpoint.Progress.Kept.Find(name)?.Version.IsBehind(serial) == true);
+
     /// <summary>The stored events that wait in memory for a handler.</summary>
     public IEnumerable<UserEvent> Waiting() => _scheduler.Table.Queues
         .SelectMany(static queue => queue.Stored?.Waiting ?? []).Select(static one => (UserEvent)one.Event);

@@ -141,8 +141,9 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
             return null;
         }
 
+        // The end of such a run may have reached the disk after all. Its retry is then still to come.
         if (!subject.IsDeploy && open.TrueForAll(run => IsOf(run, kept) && (HasVersion(run!) || IsCutOff(run!)))
-            && open.Exists(static run => IsCutOff(run!)))
+            && open.Exists(static run => IsCutOff(run!)) && !machine.Agent!.Handlers.IsBehind(subject.Name, kept.Serial))
         {
             used.Add(KeptHandlerCutOff);
             return null;
