@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers.Records;
-using Serf.Cluster.History;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
