@@ -344,7 +344,9 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
         {
             CheckFloor("an event", user.LamportTime, _eventFloor);
             Require(_oldEvents.Observe(user.LamportTime));
-            Require(_events.Observe(user.LamportTime, user.Name, user.Payload));
+
+            // A flipped bit makes another event, also in the part of the name that handlers do not see.
+            Require(_events.Observe(user.LamportTime, _world.Options.IsHostile ? user.WireName : user.Name, user.Payload));
             _world.Events.Deliver(this, user);
             return;
         }
