@@ -19,18 +19,18 @@ public sealed class LeavingJobTests : BlackboxTest
         Assert.Matches("(?s)State: +" + state, RunJob(flag));
 
     [Theory]
-    [InlineData(0, "n1: ok")]
-    [InlineData(1, "n1: failed.*exit status 1")]
-    public void A_sender_that_waits_gets_the_result(int code, string line)
+    [InlineData(30, "no live node has a result")]
+    [InlineData(2, "n1: failed.*exit status 1")]
+    public void A_sender_that_waits_never_takes_a_failure_for_a_success(int seconds, string line)
     {
         Agent worker = Start(
-            "n1", $"-event-store={PathOf("store")}", $"-event-handler=one:retire=sleep 3; '{Binaries.Ours}' leave; sleep 2; exit {code}");
+            "n1", $"-event-store={PathOf("store")}", $"-event-handler=one:retire=sleep 3; '{Binaries.Ours}' leave; sleep {seconds}; exit 1");
         Agent other = Start("n2", $"-event-store={PathOf("other")}", $"-join={worker.Gossip}");
 
         CliResult result = other.Cli("event", "-wait", "retire");
 
-        Assert.Matches(line, result.Output);
-        Assert.Equal(code, result.ExitCode);
+        Assert.Matches(line, result.Output + result.Error);
+        Assert.Equal(1, result.ExitCode);
     }
 
     [Fact]

@@ -12,8 +12,9 @@ internal sealed class JobReports(SerfNode node, IHostClock clock)
     private IJobQueues Jobs => node.Jobs;
 
     /// <summary>What every member knows of the last run of a job. It lacks the command and the output.</summary>
-    /// <returns>Null unless the job has succeeded or failed on this worker.</returns>
-    public static HandlerResult? ResultInQueue(IJobQueues jobs, EventId id, ByteString worker)
+    /// <remarks>A success proves nothing, because a leaving job without a result also counts as done.</remarks>
+    /// <returns>Null unless the job has failed on this worker.</returns>
+    public static HandlerResult? FailureInQueue(IJobQueues jobs, EventId id, ByteString worker)
     {
         uint hash = EventOrigin.HashOf(worker.Span);
         if (jobs.Find(id)?.State is { Phase: JobPhase.Failed } state && state.Node == hash)
@@ -21,9 +22,7 @@ internal sealed class JobReports(SerfNode node, IHostClock clock)
             return new("", state.RunCount, ReasonOf(state), default, state.At, [], IsOver: true);
         }
 
-        return jobs.FindEnd(id) is { Outcome: JobOutcome.Ok } end && end.Node == hash
-            ? new("", Attempt: 1, Failure: "", default, end.At, [], IsOver: true)
-            : null;
+        return null;
     }
 
     /// <returns>Null unless the event is an open or failed job.</returns>

@@ -575,9 +575,9 @@ internal sealed class ResultCollector(
             return last;
         }
 
-        // A worker that has left cannot be asked, but has told all members how its job has ended.
+        // A worker that has left cannot be asked, but has told all members why its job has failed.
         if (last.IsJob && member is { Status: MemberStatus.Left }
-            && JobReports.ResultInQueue(workQueue.Administration, pending.Id, name) is { } result)
+            && JobReports.FailureInQueue(workQueue.Administration, pending.Id, name) is { } result)
         {
             return last with { State = RunState.Ended, Results = [result] };
         }
