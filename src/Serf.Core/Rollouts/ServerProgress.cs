@@ -58,7 +58,7 @@ internal enum ServerRank : byte
 /// <param name="Before">Its service then.</param>
 internal sealed record SentBatch(EventId Id, Instant At, RpcMember Member, Service Before)
 {
-    /// <summary>The event whose handler was running there, and which the batch waits for; null for none.</summary>
+    /// <summary>The event whose run or check had not ended there by the last survey; null for none.</summary>
     public EventId? Behind { get; init; }
 }
 

@@ -57,7 +57,7 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
 
             selected.ForEach(member => servers.Of(member));
             servers.All.ForEach(Update);
-            foreach (ServerProgress server in servers.Where(HasFailedBehindOther))
+            foreach (ServerProgress server in servers.Where(HasEndedRunBefore))
             {
                 yield return AskForRunBefore(server);
             }
@@ -97,7 +97,9 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
 
     /// <inheritdoc cref="SentBatch.Behind"/>
     public EventId? RunningEventOf(ServerProgress server) =>
-        survey.LastOf(server.Name) is { State: RecordState.Running } last ? last.Mark.Event : null;
+        survey.LastOf(server.Name) is { State: RecordState.Running or RecordState.Unchecked } last
+            ? last.Mark.Event
+            : null;
 
     public bool ShowsTag(string node) =>
         ShortLabel.LabelsOf(_version).Any(label => ShortLabel.Means(TagOf(node), label));
@@ -121,9 +123,6 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
         member.Tags[ByteString.FromText(KeptEntry.FailedTag).Span].ToString()
             .Split(',', StringSplitOptions.RemoveEmptyEntries);
 
-    private static bool HasFailedBehindOther(ServerProgress server) =>
-        server is { Batch.Behind: not null, Report.State: RunState.Ended, HasSucceeded: false };
-
     // If that run has succeeded, the server was back in service when its batch began, and the batch has taken it.
     private static ReadStep AskForRunBefore(ServerProgress server)
     {
@@ -139,6 +138,10 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
             return false;
         });
     }
+
+    // The rule may go on before the verdict of a batch, so it must know as soon as the batch has begun.
+    private bool HasEndedRunBefore(ServerProgress server) => server.Batch is { Behind: not null } batch
+        && (server.Report?.State == RunState.Ended || survey.LastOf(server.Name)?.Mark.Event == batch.Id);
 
     private bool HasAnswered(RpcMember member) => survey.Records.ContainsKey(MemberSelection.NameOf(member));
 

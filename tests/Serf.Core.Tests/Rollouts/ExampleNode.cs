@@ -70,7 +70,8 @@ internal sealed class ExampleNode(string name)
                 return new(RunMark.Of(PlainEvent), RecordState.Failed) { Failure = FailureText.Interrupted };
             }
 
-            return HasTag && PlainReport is not null ? new(RunMark.Of(PlainEvent), RecordState.Running) : _record;
+            RecordState plainState = Traits.Has("in-check") ? RecordState.Unchecked : RecordState.Running;
+            return HasTag && PlainReport is not null ? new(RunMark.Of(PlainEvent), plainState) : _record;
         }
     }
 
