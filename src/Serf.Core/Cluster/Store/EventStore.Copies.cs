@@ -45,6 +45,19 @@ internal sealed partial class EventStore
 
     private static EventId OriginalOf(UserEvent copy) => new(copy.Origin.FirstTime, copy.Id.Hash);
 
+    private static ulong KeyOf(EventId id, uint sender) => id.Mixed ^ sender;
+
+    private void RememberKeys(ReadOnlySpan<UserEvent> appended)
+    {
+        foreach (UserEvent one in appended)
+        {
+            if (one.IsStored)
+            {
+                _lastKeys[one.Position % (ulong)_lastKeys.Length] = KeyOf(one.Id, one.Origin.Sender);
+            }
+        }
+    }
+
     private HashSet<ulong> CopiedTimes(uint sender, ulong from)
     {
         HashSet<ulong> times = [];
@@ -73,13 +86,15 @@ internal sealed partial class EventStore
             return true;
         }
 
+        EventId original = OriginalOf(userEvent);
         if (origin.FirstTime < Floor)
         {
-            // A member of the provisional cluster has dropped the original.
-            return IsFromProvisional(origin);
+            // A member of the provisional cluster has dropped the original, and another member may have. An event from
+            // a state exchange has no sender.
+            return IsFromProvisional(origin)
+                || _lastKeys.AsSpan().ContainsAny(KeyOf(original, origin.Sender), KeyOf(original, 0));
         }
 
-        EventId original = OriginalOf(userEvent);
         if (!_known.Has(original))
         {
             return false;

@@ -31,6 +31,10 @@ internal sealed partial class EventStore
     private readonly Queue<WrittenEvent> _written = new();
 
     private readonly KnownEvents _known;
+
+    // The keys of the last events, by position. A full disk or a small limit drops an event before its copy arrives.
+    private readonly ulong[] _lastKeys = new ulong[Limits.PeerEventTimeCount];
+
     private readonly AgeRetention _ages;
     private readonly StoreIndex _index;
     private readonly StoreRepair _repair;
@@ -164,6 +168,7 @@ internal sealed partial class EventStore
             }
         }
 
+        RememberKeys(events);
         EndRepair();
         return error;
     }

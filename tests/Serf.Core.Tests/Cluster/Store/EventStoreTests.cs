@@ -49,6 +49,25 @@ public class EventStoreTests
         Assert.Equal(sent.Id, read.Id);
     }
 
+    [Theory]
+    [InlineData(7U, 1UL)]
+    [InlineData(0U, 1UL)]
+    [InlineData(8U, 2UL)]
+    public void The_copy_of_a_dropped_event_is_new_only_if_that_was_of_another_sender(uint sender, ulong count)
+    {
+        EventStore store = Open(Options with { SizeMax = 1 });
+        ByteString name = ByteString.FromText("deploy");
+        UserEvent first = new(5, name, null, coalesce: false) { Origin = sender == 0 ? default : new(sender, Now, 0, 0) };
+        Assert.Null(store.Append([first], Now));
+        store.Tidy(Now);
+        Assert.Equal(6UL, store.Floor);
+
+        UserEvent copy = new(40, name, null, coalesce: false) { Origin = new(7, Now, 0, 0) { FirstTime = 5 } };
+        Assert.Null(store.Append([copy], Now));
+
+        Assert.Equal(count, store.End);
+    }
+
     [Fact]
     public void Every_event_keeps_its_own_sender_in_all_chunks_and_in_copies_for_peers()
     {
