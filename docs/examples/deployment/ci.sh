@@ -6,9 +6,16 @@ here=$(dirname "$0")
 require_text "$here/settings.sh"
 . "$here/settings.sh"
 
+if ! account=$(id -un 2> /dev/null); then
+    echo "ssh needs an account, but user ID $(id -u) has none. Run the job as a user from /etc/passwd" >&2
+    exit 1
+fi
 # ssh ignores HOME, which a container job sets to another directory than the account's.
-home=$(eval "echo ~$(id -un)")
-mkdir -p "$home/.ssh"
+home=$(eval "echo ~$account")
+if ! mkdir -p "$home/.ssh"; then
+    echo "ssh reads the host's key from $home/.ssh. Give $account a home directory that it can write" >&2
+    exit 1
+fi
 echo "$HOST_KEY" | tr -d '\r' >> "$home/.ssh/known_hosts"
 eval "$(ssh-agent -s)"
 trap 'ssh-agent -k > /dev/null' EXIT

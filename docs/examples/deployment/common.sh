@@ -30,6 +30,13 @@ if [ -n "${QUEUE:-}" ]; then
         'options of a handler, such as timeout:5m,retries:10'
 fi
 
+# For a timeout in another form than 90s or 2m, only the failed check names this cause.
+timeout_seconds=$(echo "$CHECK_TIMEOUT" | awk '/^[0-9]+s$/ { print $0 + 0 } /^[0-9]+m$/ { print $0 * 60 }')
+if [ -n "$timeout_seconds" ] && [ "$timeout_seconds" -le "${UPTIME_SECONDS:-10}" ]; then
+    echo "CHECK_TIMEOUT in $here/settings.sh must be longer than UPTIME_SECONDS" >&2
+    exit 1
+fi
+
 files=$(mktemp -d)
 trap 'rm -rf "$files"' EXIT
 trap 'exit 1' HUP INT TERM

@@ -21,12 +21,12 @@ MIGRATE='python3 manage.py migrate'
 # APP_USER must own that storage, so create the user yourself, with the same user ID on all servers.
 WRITABLE='media'
 
-# A page that fails when the application cannot work, and how long a server may take to serve it after a restart.
-# A redirect passes the check, so name the page itself.
+# A page that fails when the application cannot work. A redirect passes the check, so name the page itself.
 CHECK_PATH=/
-CHECK_TIMEOUT=1m
-# The check passes only once the application has run for this long. Make it longer than a bad release usually survives.
+# The application must stay up for this long after its first answer. Make it longer than a bad release usually survives.
 UPTIME_SECONDS=10
+# How long a server may take to pass the check. Allow for the application's start, plus UPTIME_SECONDS.
+CHECK_TIMEOUT=1m
 # How many servers are updated at once. Take at most half, or the load balancer assumes an outage and keeps using them.
 BATCH=1
 # The wait before a restart. Allow one second for the load balancer to drop the server, plus your slowest request.

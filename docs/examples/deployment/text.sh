@@ -5,6 +5,8 @@ require_text() {
         reason='does not exist, or is not a file'
     elif [ "$(LC_ALL=C tr -cd '\000' < "$1" | wc -c)" -gt 0 ]; then
         reason='seems to be UTF-16. Save it as UTF-8'
+    elif ! command -v iconv > /dev/null; then
+        reason='cannot be checked, because the program iconv is missing. Install it'
     elif ! iconv -f UTF-8 -t UTF-8 "$1" > /dev/null 2>&1; then
         reason='is not UTF-8, but perhaps Latin-1. Save it as UTF-8'
     elif LC_ALL=C grep -q "^$(printf '\357\273\277')" "$1"; then

@@ -209,6 +209,31 @@ public sealed class GuideTests : BlackboxTest
         Assert.Contains("row", Run("serf queue -list myapp-jobs"), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void The_cron_job_for_due_jobs_fails_if_their_listing_does()
+    {
+        WriteTool("myapp-run", "exit 7");
+        WriteTool("systemd-cat", "shift 2; exec \"$@\"");
+        StartServer(1);
+        Run("serf queue -create myapp-jobs");
+
+        Assert.Contains("exit status 7", Run("! " + _guide["due.cron"].Split(" root ")[1]), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_freeze_lets_a_trial_finish_and_a_named_version_return()
+    {
+        DeployApplication();
+        Run("echo v4 > build/version\n" + _guide["trial"]);
+        Run("touch web1/etc/myapp.frozen web3/etc/myapp.frozen\n" + _guide["trial-finish"]);
+        Assert.Equal("v4\nv4\n", Versions());
+
+        Run("! sh deploy/release.sh v5");
+        Assert.Contains("has changed no node", Run("! serf rollback app"), StringComparison.Ordinal);
+        Run("serf rollback app v2");
+        Assert.Equal("v2\nv2\n", Versions());
+    }
+
     private void CopyExample()
     {
         Run($"cp -r '{Examples.Folder}/deployment' deploy");

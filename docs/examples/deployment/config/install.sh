@@ -14,9 +14,14 @@ id "$APP_USER" > /dev/null 2>&1 || useradd --system --home-dir "$data" "$APP_USE
 chown "$APP_USER" "$data"
 install run "/usr/local/bin/$NAME-run"
 
+# add_variable NAME VALUE: quotes the value so that both sh and systemd read it as text.
+add_variable() {
+    printf '\n%s="%s"\n' "$1" "$(printf '%s' "$2" | sed 's/["$`\\]/\\&/g')" >> "/etc/$NAME.env.new"
+}
+
 install -m 600 secrets.env "/etc/$NAME.env.new"
 # Add values that differ between servers here. Each tag has a variable too, such as $SERF_TAG_ROLE.
-printf "\nNODE_NAME='%s'\n" "$SERF_SELF_NAME" >> "/etc/$NAME.env.new"
+add_variable NODE_NAME "$SERF_SELF_NAME"
 if [ -n "${QUEUE:-}" ]; then echo "QUEUE_URL='http://127.0.0.1:7374/v1/event/$QUEUE'" >> "/etc/$NAME.env.new"; fi
 mv "/etc/$NAME.env.new" "/etc/$NAME.env"
 

@@ -71,7 +71,7 @@ add_shop() {
     say "Deploy configuration and secrets"
     printf "PGHOST=db1\nPGUSER=shop\nPGPASSWORD='%s'\n" "$password" >"$home/myapp.env"
     step config
-    for host in $members; do check 'it has a value of its own' "grep -x \"NODE_NAME='$host'\" /etc/myapp.env"; done
+    for host in $members; do check 'it has a value of its own' "myapp-run printenv NODE_NAME | grep -x $host"; done
 
     say "Deploy and roll back"
     echo v2 >"$shop/version"
