@@ -124,8 +124,14 @@ say "Get alerts"
 for tool in promtool amtool; do ln -s /bin/true "$directory/web1/usr/bin/$tool"; done
 chroot "$directory/web1" groupadd prometheus
 cp "$example/alertmanager.yml.example" "$home/alertmanager.yml"
-for unit in prometheus prometheus-alertmanager prometheus-blackbox-exporter; do
-    printf '[Service]\nExecStart=sleep infinity\n' >"$directory/web1/etc/systemd/system/$unit.service"
+echo 'ARGS=""' >"$directory/web1/etc/default/prometheus-alertmanager"
+install -D /dev/null "$directory/web1/opt/health/-/healthy"
+host=web1
+for service in prometheus:9090 prometheus-alertmanager:9093 prometheus-blackbox-exporter:9115; do
+    unit=${service%:*}
+    printf '[Service]\nExecStart=python3 -m http.server -d /opt/health %s\n' "${service#*:}" \
+        >"$directory/web1/etc/systemd/system/$unit.service"
+    check "a stand-in for $unit runs" "systemctl start $unit"
 done
 step alerts
 host=web1
