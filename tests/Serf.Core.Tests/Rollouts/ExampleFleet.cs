@@ -188,6 +188,11 @@ internal sealed class ExampleFleet
             }
             else if (read.Id == PlainEvent.Id && node.PlainReport is { } plain)
             {
+                if (node.Answer.Last?.Mark.Event == PlainEvent.Id)
+                {
+                    Output.Add("read a run that has not ended");
+                }
+
                 _ = read.Take(name, plain);
             }
             else if (_reports.GetValueOrDefault(read.Id)?.GetValueOrDefault(name) is { } report)
