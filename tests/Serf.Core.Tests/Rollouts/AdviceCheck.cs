@@ -120,11 +120,11 @@ internal sealed class AdviceCheck(Func<ExampleFleet> prepare, string command)
         // No client can know that a server which serves would fail, or that the kept version no longer works.
         bool hasHiddenFault = fleet.Nodes.Exists(node => node.Serves && !before.Contains(node) && !node.CanPass(wanted))
             || (wanted != Version && !fleet.Nodes.Exists(node => node.CanPass(wanted)));
-        int takenByOthers = wanted == Version ? 0 : day.TakenCount;
+        int takenCountMax = day.TakenCount + (wanted == Version ? 0 : 1);
         fleet.Run(next);
         List<ExampleNode> after = Serving(fleet, wanted);
         bool hasPassed = before.Count + after.Count > 0 || day.Served.Exists(node => node.CanPass(wanted));
-        if (!hasPassed && day.TakenCount - takenByOthers > 1)
+        if (!hasPassed && day.TakenCount > takenCountMax)
         {
             return $"'{next}' takes a further server for a version that has passed nowhere";
         }

@@ -107,10 +107,8 @@ internal sealed partial class KeptVerdict
 
         if (facts.Failures.TrueForAll(static one => one.WasSick))
         {
-            string way = facts.SoundCount == 1
-                ? WayWithout(facts.Failures, count: 1)
-                : $"To try {facts.Label} elsewhere, add -expect={facts.SoundCount}";
-            return [$"{NamesOf(facts.Failures)} had failed before too. {way}"];
+            string way = WayWithout(facts.Failures, facts.SoundCount);
+            return [Remedies.OutageFirst, $"{NamesOf(facts.Failures)} had failed before too. {way}"];
         }
 
         // It has worked once. Only the user can tell whether it still does.
@@ -163,8 +161,9 @@ internal sealed partial class KeptVerdict
 
     private string WayWithout(List<ServerFailure> broken, int count)
     {
-        string risk = count == 1 ? ", at the risk of the last server" : "";
-        return $"If {facts.Label} works on the others, go on without {NamesOf(broken)}{risk}: add -expect={count}";
+        string risk = count == 1 ? "the last server" : "further servers";
+        return $"If {facts.Label} works on the others, go on without {NamesOf(broken)}, at the risk of {risk}: "
+            + $"add -expect={count}";
     }
 
     private List<string> Advice(bool rollsBack)
