@@ -272,8 +272,7 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
     }
 
     /// <summary>Whether the agent has the record of this rollout on its disk.</summary>
-    public bool IsConfirmedBy(KeptStatus seen) =>
-        seen.Name == name && seen.IsSynced && seen.Record?.Keep == TargetOf(KeepStep.Record).Keep;
+    public bool IsConfirmedBy(KeptStatus seen) => seen.Name == name && seen.IsSynced && IsOwn(seen.Record);
 
     /// <summary>The part of <see cref="Keep"/> that follows the confirmation of the record.</summary>
     public IEnumerable<RolloutStep> Finish(RolloutPlanner batches)
@@ -365,6 +364,10 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
             throw new RolloutRefusedException("-node needs -force to run the kept version again");
         }
     }
+
+    // Another client may have chosen the same serial.
+    private bool IsOwn(UserEvent? record) => record is not null && record.Keep == TargetOf(KeepStep.Record).Keep
+        && ContentHash.OfVersion(record) == ContentHash.OfVersion(Version);
 
     private EventTarget TargetOf(KeepStep step) => Target.WithNodes([]).With(Target.Keep! with { Step = step });
 
@@ -492,7 +495,7 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
             // One disk is enough, because nodes fetch each other's tables.
             bool isOnDisk = reports.Values.Any(static report => report.IsSuccess);
             yield return new NestedSteps(AwaitStatus(after => isOnDisk || after.IsSynced));
-            if (After?.Record?.Keep == target.Keep && (isOnDisk || After.IsSynced))
+            if (After is not null && IsOwn(After.Record) && (isOnDisk || After.IsSynced))
             {
                 reporter.Progress($"Warning: {text}. Other nodes have it, and pass it on");
                 yield break;

@@ -43,6 +43,11 @@ public sealed class VersionExampleTests
             }
 
             UserEvent offered = EventOf(line, isDeploy);
+            if (line.Command == "record")
+            {
+                name = name with { KeptContent = ContentHash.OfVersion(offered) };
+            }
+
             VersionDecision decision = VersionRules.Decide(have, name, OfferOf(line, offered));
             output.Add($"{line.Command} {line.Words[1]}: {decision}");
             if (decision is VersionDecision.Run or VersionDecision.Retry && !offered.IsKeptRecord)

@@ -9,6 +9,9 @@ internal sealed record KeptName(ByteString Name, ulong Latest, bool IsDeleted)
     /// <summary>The highest serial of any rollout that has begun.</summary>
     public ulong Newest { get; init; }
 
+    /// <summary>The content of its record; null for none.</summary>
+    public ulong? KeptContent { get; init; }
+
     /// <summary>The serial of its last deletion; 0 for none. The node forgets what it has run before that.</summary>
     public ulong DeletedAt { get; init; }
 

@@ -109,7 +109,7 @@ internal static class VersionRules
             EventRole.TableStep => AgainstRecord(have, serial, offer),
             EventRole.DeployCatchUp => AgainstDeployCatchUp(have, serial, name),
             EventRole.KeptCatchUp => AgainstHandlerCatchUp(have, serial, offer),
-            _ => AgainstBatch(have, offer),
+            _ => AgainstBatch(have, serial, name, offer),
         };
         if (obstacle is { } decision)
         {
@@ -215,12 +215,18 @@ internal static class VersionRules
         return null;
     }
 
-    private static VersionDecision? AgainstBatch(NodeVersion have, in VersionOffer offer)
+    private static VersionDecision? AgainstBatch(NodeVersion have, ulong serial, KeptName name, in VersionOffer offer)
     {
         // The transfer before the batches starts no program.
         if (offer.Event.Files is { IsFetchOnly: true })
         {
             return null;
+        }
+
+        // Two clients that begin in the same millisecond choose the same serial. The first to finish wins.
+        if (serial == name.Latest && name.KeptContent is { } kept && kept != ContentHash.OfVersion(offer.Event))
+        {
+            return VersionDecision.SkipReplaced;
         }
 
         if (offer.Event.Details is { IsForced: true })

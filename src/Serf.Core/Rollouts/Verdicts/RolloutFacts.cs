@@ -72,7 +72,8 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
     /// <summary>It deploys the version that was kept already, so a rollback would lead to the same one.</summary>
     public bool IsRepeat => !IsRollback && Earlier?.Versions is [{ } kept, ..] && kept.Content == Content;
 
-    public bool IsSuperseded => Stop == StopReason.Conflict || After?.Serial > Version.Keep!.Serial;
+    public bool IsSuperseded => Stop == StopReason.Conflict || After?.Serial > Version.Keep!.Serial
+        || (After?.Versions is [{ } kept, ..] && kept.Serial == Version.Keep!.Serial && kept.Content != Content);
 
     public bool IsKeyUnlisted => Failures.Select(static one => HeldNode.FailureOf(one.Report)).Append(Refusal)
         .Any(static error => error.Contains(FailureText.UnlistedKey, StringComparison.Ordinal));
