@@ -55,11 +55,11 @@ internal static class Remedies
     public static string OfUnfinished(KeptStatus status) => RepeatOrRun + Undo(status);
 
     /// <summary>For a version that has failed, and is not kept.</summary>
-    public static string OfAttempt(KeptStatus status) => $"{Repeat}. To give it up: {Undo(status)}";
+    public static string OfAttempt(KeptStatus status) => $"{Repeat}. {WayToGiveUp("it", status)}";
 
     /// <summary>The version may have taken these nodes down, and a repeat would take the next.</summary>
     public static string OfLostNodes(KeptStatus status, List<string> nodes) =>
-        $"Find out what has taken {NameList.Of(nodes)} down. To give the rollout up: {Undo(status)}";
+        $"Find out what has taken {NameList.Of(nodes)} down. {WayToGiveUp("the rollout", status)}";
 
     /// <summary>For a node on which a rollback to the kept version has failed.</summary>
     public static string OfFailedReturn(KeptStatus status) =>
@@ -86,6 +86,10 @@ internal static class Remedies
             ? null
             : $"Find out what has taken {NameList.Of(down)} down, before you install it again with -force";
     }
+
+    /// <summary>The unfinished rollout is a rollback that leads away from the kept version.</summary>
+    public static bool IsRollingBack(KeptStatus status) =>
+        status is { IsUnfinished: true, Versions: [{ } kept, ..] } && status.UndoSerial != kept.Serial;
 
     /// <summary>Which command repeats a kept version where it has failed. Verdicts name the same one.</summary>
     public static bool IsRepeatedByRollback(UserEvent version) =>
@@ -153,4 +157,7 @@ internal static class Remedies
         bool isPlain = word.All(static letter => char.IsAsciiLetterOrDigit(letter) || "-_=.,:/%+@".Contains(letter));
         return isPlain ? word : $"'{word}'";
     }
+
+    private static string WayToGiveUp(string subject, KeptStatus status) =>
+        IsRollingBack(status) ? OfFailedRollback(status) : $"To give {subject} up: {Undo(status)}";
 }

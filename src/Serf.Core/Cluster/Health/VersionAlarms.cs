@@ -157,7 +157,7 @@ internal sealed class VersionAlarms(
             return Remedies.OfFailedReturn(status);
         }
 
-        if (status is { IsUnfinished: true, Versions: [{ } kept, ..] } && status.UndoSerial != kept.Serial
+        if (Remedies.IsRollingBack(status)
             && nodes.Exists(node => RecordOf(node.Name) is { State: RecordState.Failed }))
         {
             return Remedies.OfFailedRollback(status);

@@ -248,15 +248,18 @@ public sealed class AlarmRulesTests
     }
 
     [Theory]
-    [InlineData(true, "Find out what has taken web1 down. To give the rollout up: serf rollback deploy v1")]
-    [InlineData(false, "Mend the cause, and repeat its command. To give it up: serf rollback deploy v1")]
-    public void A_node_that_has_gone_down_or_refused_its_batch_needs_more_than_a_repeat(bool isDown, string remedy)
+    [InlineData(true, 1, "Find out what has taken web1 down. To give the rollout up: serf rollback deploy")]
+    [InlineData(true, 0, "Find out what has taken web1 down. If only that version is to blame, run: serf rollback deploy v1")]
+    [InlineData(false, 1, "Mend the cause, and repeat its command. To give it up: serf rollback deploy")]
+    [InlineData(false, 0, "Mend the cause, and repeat its command. If only that version is to blame, run: serf rollback deploy v1")]
+    public void A_node_that_has_gone_down_or_refused_its_batch_needs_more_than_a_repeat(bool isDown, ulong undoSerial, string remedy)
     {
         Node("web1");
         Node("web2");
         _members[0] = _members[0] with { Status = isDown ? MemberStatus.Failed : MemberStatus.Alive };
         _summaries["web2"].FailedRollouts.Add(Refused(2) with { IsKept = true });
         KeepV1(isUnfinished: true, new KeptNode("web1", isDown ? KeptNode.Down : KeptNode.Current, "v1"));
+        _kept[0] = _kept[0] with { UndoSerial = undoSerial };
 
         Assert.Equal(remedy, Assert.Single(Report().Alarms).Remedy);
     }
