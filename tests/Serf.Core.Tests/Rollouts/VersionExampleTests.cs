@@ -70,6 +70,7 @@ public sealed class VersionExampleTests
         IsRepeat = line.Has("-retry"),
         LacksReturn = line.Has("owes-restart"),
         IsErased = line.Has("erased"),
+        IsOvertaken = line.Has("overtaken"),
     };
 
     private static UserEvent EventOf(ExampleLine line, bool isDeploy)

@@ -47,6 +47,9 @@ internal readonly record struct VersionOffer(UserEvent Event)
     /// <summary>A person has asked for this event again, with <c>-retry</c>.</summary>
     public bool IsRepeat { get; init; }
 
+    /// <summary>For a deploy: this agent has already run a later event of the name.</summary>
+    public bool IsOvertaken { get; init; }
+
     /// <summary>The batch expects a restart that the handler's last run has not brought.</summary>
     public bool LacksReturn { get; init; }
 
@@ -107,7 +110,7 @@ internal static class VersionRules
         {
             // Of the table's steps, only the kept record is offered.
             EventRole.TableStep => AgainstRecord(have, serial, offer),
-            EventRole.DeployCatchUp => AgainstDeployCatchUp(have, serial, name),
+            EventRole.DeployCatchUp => AgainstDeployCatchUp(have, serial, name, offer),
             EventRole.KeptCatchUp => AgainstHandlerCatchUp(have, serial, offer),
             _ => AgainstBatch(have, serial, name, offer),
         };
@@ -164,10 +167,17 @@ internal static class VersionRules
         return null;
     }
 
-    private static VersionDecision? AgainstDeployCatchUp(NodeVersion have, ulong serial, KeptName name)
+    private static VersionDecision? AgainstDeployCatchUp(
+        NodeVersion have, ulong serial, KeptName name, in VersionOffer offer)
     {
         // Only the record that is kept now may start a command. Any other request is left over from before.
         if (serial != name.Latest || name.IsDeleted)
+        {
+            return VersionDecision.SkipRunBefore;
+        }
+
+        // A later batch has run first. If that has failed, the node asks again after its pause.
+        if (offer.IsOvertaken)
         {
             return VersionDecision.SkipRunBefore;
         }
