@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster.Health;
 using Serf.Cluster.Members;
 using Serf.Cluster.Turns;
+using Serf.Primitives;
 using Serf.Simulation.Agents;
 
 namespace Serf.Simulation.Kept;
@@ -38,6 +39,11 @@ internal sealed class AlarmChecker(SimCluster cluster, List<KeptWorkload> names)
     private static List<TurnClaim> ClaimsOf(SimAgent agent) =>
         agent.Host.Serf.AnswerTurns(agent.Now).Claims.ConvertAll(claim => claim with { Node = $"{agent.Host.Name}" });
 
+    // All machines with the real record are gone, so this node cannot tell a forged one from that of a missing signer.
+    private static bool KnowsOnlyRefusedRecord(SimAgent agent, string name) =>
+        agent.KeptTags["kept-refused"u8].ToString().Split(',').Contains(name)
+        && agent.Host.Serf.Kept.Table.Find(ByteString.FromText(name)) is null;
+
     /// <returns>Whether all agents have answered.</returns>
     private bool TakeSummaries()
     {
@@ -65,7 +71,8 @@ internal sealed class AlarmChecker(SimCluster cluster, List<KeptWorkload> names)
         foreach (SimAgent agent in cluster.Agents)
         {
             Alarm? alarm = AlarmsOn(agent).Find(one => one.Name == name);
-            if (alarm is null != difference is null || alarm is { Remedy: "" })
+            bool isDue = difference is not null || KnowsOnlyRefusedRecord(agent, name);
+            if (alarm is null == isDue || alarm is { Remedy: "" })
             {
                 return $"{truth}, and {agent} shows: {alarm?.Line ?? "no alarm"}";
             }
@@ -74,7 +81,8 @@ internal sealed class AlarmChecker(SimCluster cluster, List<KeptWorkload> names)
         List<OwnAlarms> metrics = [.. cluster.Agents.Select(MetricsOf)];
         bool alerts = metrics.Exists(one => one.Failed.Contains(name))
             || (metrics.Exists(one => one.Lacking.Contains(name)) && !metrics.Exists(one => one.Running.Contains(name)));
-        return alerts == difference is null ? $"{truth}, and the metrics say otherwise" : null;
+        bool mustAlert = difference is not null || cluster.Agents.Any(agent => KnowsOnlyRefusedRecord(agent, name));
+        return alerts != mustAlert ? $"{truth}, and the metrics say otherwise" : null;
     }
 
     // Simulated agents do not gossip the tags of kept names, so their own survey would see none.

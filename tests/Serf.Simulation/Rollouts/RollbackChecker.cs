@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Rollouts;
@@ -19,9 +20,17 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
     // Those that have had a later rollout, or on which the process could not be started.
     private readonly HashSet<(Machine, ulong Serial)> _stopping = [];
 
+    // Those whose transfer before the batches has ended.
+    private readonly HashSet<(Machine, ulong Serial)> _fetched = [];
+
     public override void OnOutcome(
         SimAgent agent, HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
     {
+        if (invocation.Event is UserEvent { Keep: { } keep, Files.IsFetchOnly: true })
+        {
+            _fetched.Add((agent.Machine, keep.Serial));
+        }
+
         if (invocation.Event is UserEvent { Keep.Step: KeepStep.Batch } batch && !outcome.IsSuccess)
         {
             bool stops = outcome.IsReplaced || outcome.Failure == AgentProcesses.StartFailure;
@@ -77,7 +86,13 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
     private bool IsHealthy(Machine machine, RolloutPart part) =>
         RolloutChecker.Counts(machine, part) && !part.Sick.Contains(machine) && machine.DiskFullUntil < part.BegunAt
         && (part.Rollout.Options.IsCommand || part.Handlers[machine].Count > 0)
-        && !_unable.Contains((machine, SerialOf(part))) && !Reach.WasBroken(part.Entry, machine, part.BegunAt);
+        && !_unable.Contains((machine, SerialOf(part))) && !Reach.WasBroken(part.Entry, machine, part.BegunAt)
+        && !CannotFetch(machine, part);
+
+    // The client's own node always hears it, but may be cut off from all that have the files.
+    private bool CannotFetch(Machine machine, RolloutPart part) =>
+        part.Rollout.Options.Target.Files is not null && !_fetched.Contains((machine, SerialOf(part)))
+        && cluster.Present.All(other => other == machine || Reach.WasBroken(machine, other, part.BegunAt));
 
     // The version itself may be what has failed there, or hangs. Only a refusal that the client can hear rules that out.
     private bool MayStop(Machine machine, RolloutPart part)
