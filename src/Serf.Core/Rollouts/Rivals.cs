@@ -139,7 +139,7 @@ internal sealed class Rivals(RolloutOptions options, FleetSurvey survey, ulong n
         // Something older has run on a node after its batch.
         foreach (string node in nodes.Where(_runs.Contains))
         {
-            if (survey.LastOf(node)?.Mark is { } last && last.Rollout != Rollout && last.Content != options.Content)
+            if (survey.LastOf(node)?.Mark is { } last && last.Rollout != Rollout && IsOtherVersion(node, last))
             {
                 return _disorder ?? StoppedBy("delayed", last);
             }
@@ -160,6 +160,12 @@ internal sealed class Rivals(RolloutOptions options, FleetSurvey survey, ulong n
     // An event that its signature does not allow changes nothing.
     private static bool MayHaveRun(EventReport report) => report.IsCounted
         && !(report.Results.Count > 0 && report.LastResults.TrueForAll(static result => result.Kind.IsRefusal));
+
+    // Two deploys may differ only by their labels, which a record shows from release 1.22 on.
+    private bool IsOtherVersion(string node, RunMark last) =>
+        options.Target.IsDeploy && survey.Records[node].Version is not 0 and ulong version
+            ? version != ContentHash.OfVersion(options.Version)
+            : last.Content != options.Content;
 
     private string StoppedBy(string age, RunMark other)
     {

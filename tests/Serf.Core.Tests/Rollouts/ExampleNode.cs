@@ -245,6 +245,10 @@ internal sealed class ExampleNode(string name)
         {
             _record = _record! with { Mark = _record.Mark with { Rollout = new(_batch!.LamportTime + 100, 1) } };
         }
+        else if (Traits.Has("gets-older"))
+        {
+            _record = _record! with { Mark = _record.Mark with { Rollout = new(1, 1) } };
+        }
         else if (Traits.Has("then-crashes"))
         {
             Traits = new(["fails-check"]);
