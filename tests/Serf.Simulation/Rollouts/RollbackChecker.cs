@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Primitives;
 using Serf.Rollouts;
 using Serf.Simulation.Agents;
 
@@ -23,12 +24,19 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
     // Those whose transfer before the batches has ended.
     private readonly HashSet<(Machine, ulong Serial)> _fetched = [];
 
+    // By version, the serial of the last batch that has succeeded there.
+    private readonly Dictionary<(Machine, ByteString Name, ulong Content), ulong> _passed = [];
+
     public override void OnOutcome(
         SimAgent agent, HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
     {
         if (invocation.Event is UserEvent { Keep: { } keep, Files.IsFetchOnly: true })
         {
             _fetched.Add((agent.Machine, keep.Serial));
+        }
+        else if (invocation.Event is UserEvent { Keep.Step: KeepStep.Batch } passed && outcome.IsSuccess)
+        {
+            _passed[(agent.Machine, passed.Name, ContentHash.OfVersion(passed))] = passed.Keep.Serial;
         }
 
         if (invocation.Event is UserEvent { Keep.Step: KeepStep.Batch } batch && !outcome.IsSuccess)
@@ -53,7 +61,7 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
             return null;
         }
 
-        if (!planner.MayKeep && part.HasSaid("-expect") && lacking.Exists(machine => HasFailedBefore(machine, part)))
+        if (!planner.MayKeep && part.HasSaid("-expect") && lacking.Exists(machine => HasFailedBefore(machine, part) || LooksTaken(machine, part)))
         {
             cluster.See("rollback: stopped by an earlier failure");
             return null;
@@ -82,6 +90,16 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
         (part.Sick.Contains(machine) || !log.Serves(machine, part.Rollout.Options.Name))
         && machine.Runs.FindLast(run => part.Rollout.Concerns(run) && rollouts.PartOf(run) != part) is { } last
         && part.Rollout.IsVersionOf(last);
+
+    // It has had a batch of this version since that was last kept, and has no tag. The cause cannot be seen any more.
+    private bool LooksTaken(Machine machine, RolloutPart part)
+    {
+        ByteString name = part.Rollout.Options.Name;
+        ulong content = ContentHash.OfVersion(part.Rollout.Options.Version);
+        ulong? kept = part.Entry.Agent?.Host.Serf.Kept.Table.Find(name)?.Find(content)?.Keep!.Serial;
+        ulong passed = _passed.GetValueOrDefault((machine, name, content));
+        return part.Sick.Contains(machine) && passed > kept && passed < SerialOf(part);
+    }
 
     private bool IsHealthy(Machine machine, RolloutPart part) =>
         RolloutChecker.Counts(machine, part) && !part.Sick.Contains(machine) && machine.DiskFullUntil < part.BegunAt
