@@ -284,7 +284,7 @@ internal sealed class BatchRule(RolloutOptions options, ServerTable servers)
             return false;
         }
 
-        if (options.IsRollback && IsFree(server))
+        if (options.PassesSick && IsFree(server))
         {
             return false;
         }

@@ -63,6 +63,14 @@ internal sealed record RolloutOptions(ByteString Name, EventTarget Target, byte[
 
     public bool IsRollback => Target.Details is { IsRollback: true };
 
+    /// <summary>
+    /// <c>serf rollback</c> returns to the kept version. After a failed rollback, that is not marked as a rollback.
+    /// </summary>
+    public bool IsWayBack { get; init; }
+
+    /// <summary>A failure that has cost nothing does not stop it.</summary>
+    public bool PassesSick => IsRollback || IsWayBack;
+
     /// <summary>A batch has passed only when its check succeeds once more after the pause.</summary>
     public bool ChecksAfterPause => Target.IsDeploy && Health is { Check.Length: > 0 } && Pause > TimeSpan.Zero;
 

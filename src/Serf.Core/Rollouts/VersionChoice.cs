@@ -89,7 +89,7 @@ internal sealed class VersionChoice(KeptStatus status, Predicate<UserEvent>? isO
                 $"the last deploy has changed no node, so {version.Label} stays. To go further back, name a version");
         }
 
-        return wanted with { Restored = version.Record.Details };
+        return wanted with { Restored = version.Record.Details, IsWayBack = isKept && status.Serial > version.Serial };
     }
 
     // A rollback is meant to stop such a deploy. Of one that waits for its turn, the user may not even know.

@@ -17,6 +17,9 @@ internal sealed record WantedVersion(byte[]? Payload, EventTarget Target, KeptDe
     /// <summary>For a rollback: the version's own details, whatever the flags make of this rollout's.</summary>
     public KeptDetails? Restored { get; init; }
 
+    /// <inheritdoc cref="RolloutOptions.IsWayBack"/>
+    public bool IsWayBack { get; init; }
+
     /// <summary>The version before, if the client signs the kept one again and takes that over too.</summary>
     public RememberedVersion? AlsoSigns { get; init; }
 }

@@ -150,6 +150,7 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
         RolloutPlanner batches = RunBatches(OptionsOf(version, kept.Target, KeptPlanner.Expectation) with
         {
             HasBefore = kept.Before.Length > 0,
+            IsWayBack = version.IsWayBack,
             KeptExpectation = KeptPlanner.GuardOf(line.Value("-batch") is not null, Expected),
         }, kept);
         DoSteps(batches.MayKeep ? kept.Keep(batches) : kept.SurveyFailure(batches));

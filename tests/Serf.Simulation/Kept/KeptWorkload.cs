@@ -410,7 +410,12 @@ internal sealed class KeptWorkload : Workload
     private void RollOut(KeptClient client, WantedVersion version, Build build, RolloutOptions flags) =>
         client.RollOut(version, target =>
         {
-            RolloutOptions options = flags with { Target = target, HasBefore = client.Planner.Before.Length > 0 };
+            RolloutOptions options = flags with
+            {
+                Target = target,
+                HasBefore = client.Planner.Before.Length > 0,
+                IsWayBack = version.IsWayBack,
+            };
             if (client.Typed is { } typed)
             {
                 options = options with

@@ -270,7 +270,7 @@ internal sealed class RolloutChecker(SimCluster cluster, ServiceLog log) : Agent
     private bool IsWithinLimits(List<Machine> away, RolloutPart part, SimRun starting)
     {
         RolloutOptions options = part.Rollout.Options;
-        List<Machine> counted = away.FindAll(machine => !options.IsRollback || IsTaken(machine));
+        List<Machine> counted = away.FindAll(machine => !options.PassesSick || IsTaken(machine));
         return counted.Count <= part.OutageCountMax && counted.Count(IsAwaited) <= options.BatchSize.Number;
 
         bool IsAwaited(Machine machine) =>

@@ -164,6 +164,7 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
         Connect = Connect,
         IsJson = IsJson,
         Overlaps = Overlaps,
+        IsWayBack = version.IsWayBack,
         KeptExpectation = KeptRollout.GuardOf(flags.Rollout, flags.Expect),
     };
 }

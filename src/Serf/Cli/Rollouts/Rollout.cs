@@ -48,6 +48,9 @@ internal sealed class Rollout(
     /// <inheritdoc cref="RolloutOptions.Overlaps"/>
     public bool Overlaps { get; init; }
 
+    /// <inheritdoc cref="RolloutOptions.IsWayBack"/>
+    public bool IsWayBack { get; init; }
+
     /// <inheritdoc cref="RolloutOptions.KeptExpectation"/>
     public Expectation? KeptExpectation { get; init; }
 
@@ -256,6 +259,7 @@ internal sealed class Rollout(
             ClientBoot = Health is { Return: NodeReturn.Reboot } ? BootId.Read() : "",
             IsDryRun = isDryRun,
             Overlaps = Overlaps,
+            IsWayBack = IsWayBack,
         };
         _isAgentEarlier = members.Exists(
             one => MemberSelection.NameOf(one) == _options.EntryNode && !FleetSurvey.KeepsRecords(one));
