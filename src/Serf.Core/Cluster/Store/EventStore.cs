@@ -254,6 +254,13 @@ internal sealed partial class EventStore
                 LogLevel.Err, $"serf: Event store: {end - next} events cannot be read in {segment.File}");
         }
 
+        // Nothing tells which events these were, so a replay would deliver them again.
+        if (segment is { IsPacked: true, HasIndex: false } && Floor <= segment.TimeMax)
+        {
+            _head.Floor = segment.TimeMax + 1;
+            _ = WriteHead();
+        }
+
         position = end;
     }
 

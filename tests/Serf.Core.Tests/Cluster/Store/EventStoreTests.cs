@@ -69,6 +69,20 @@ public class EventStoreTests
     }
 
     [Fact]
+    public void An_unreadable_event_of_a_file_without_identities_is_not_accepted_again()
+    {
+        Filled(3000).Tidy(Now);
+        ForgetIdentities();
+        _folder.Files[StoreSegment.NameOf(0, isPacked: true)][100] ^= 1;
+        EventStore store = Open();
+        Assert.DoesNotContain(ReadAll(store), one => one.LamportTime == 7);
+
+        Assert.Null(store.Append([Event(7, "deploy", "release 7 of the same application"), Event(3001, "deploy", "")], Now));
+
+        Assert.Equal(3001UL, store.End);
+    }
+
+    [Fact]
     public void Every_event_keeps_its_own_sender_in_all_chunks_and_in_copies_for_peers()
     {
         EventStore store = Open();

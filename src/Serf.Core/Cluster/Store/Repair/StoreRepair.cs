@@ -111,6 +111,12 @@ internal sealed class StoreRepair(
         segment.IsExamined = true;
         DamagedSegment damage = new(
             directory, file, segment.IsPacked ? segment : null, StoreIndex.Read(directory, ids, table: null));
+        if (segment.IsPacked && damage.Ids.Count != segment.Count)
+        {
+            // The file of the identities is damaged too.
+            segment.HasIndex = false;
+        }
+
         if (damage.MissingCount == 0 || damage.Ids.Count != segment.Count)
         {
             return false;
