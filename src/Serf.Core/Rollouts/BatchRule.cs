@@ -184,11 +184,13 @@ internal sealed class BatchRule(RolloutOptions options, ServerTable servers)
             return new(isBrief ? NextAction.AwaitOlderCommandBriefly : NextAction.AwaitOlderCommand, blocked);
         }
 
-        // Servers that install something else take places too. If they go now, they need no second one.
+        // Servers that install something else take places too. If they go now, they need no second one. But they may be
+        // back before their batch, so they do not go beside servers outside a trial.
         List<ServerProgress> busy = servers.Where(one => TakesPlace(one, canSpare, now) && !overdue.Contains(one));
         int firstCount = busy.Count(static one => one is { HasPlace: true, InstallsOther: true });
+        int outsideCount = busy.Count(static one => !one.TakesPart);
         int room = Size - overdue.Count;
-        room = Math.Min(room, Math.Max(room - (busy.Count - firstCount), firstCount));
+        room = Math.Min(room - outsideCount, Math.Max(room - (busy.Count - firstCount), firstCount));
         if (room <= 0)
         {
             return new(NextAction.AwaitOthers, busy);
