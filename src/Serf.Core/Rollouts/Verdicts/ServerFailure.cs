@@ -43,11 +43,16 @@ internal sealed record ServerFailure(string Node, EventReport Report, EventId? E
             IsOpen = isOpen,
             WasSick = server.Batch?.Before == Service.OutOfService,
             HasServed = !BatchRule.IsFree(server),
-            HasGoneDown = MayBeToBlame(server) && (!server.IsAlive || server.Report!.State == RunState.Down),
+            HasGoneDown = IsLostSinceEarlierTry(server)
+                || (MayBeToBlame(server) && (!server.IsAlive || server.Report!.State == RunState.Down)),
         };
 
     public static bool IsRefusal(EventReport report) =>
         report.LastResults is [_, ..] results && results.TrueForAll(static one => one.Kind.IsRefusal);
+
+    // It has not answered the transfer, although the members may still list it as alive.
+    private static bool IsLostSinceEarlierTry(ServerProgress server) =>
+        server is { Batch: null, Service: Service.Taken, Report.State: RunState.NotRun };
 
     // The version has run there, or its check, and nothing else had broken the server before.
     private static bool MayBeToBlame(ServerProgress server) =>
