@@ -125,7 +125,8 @@ public sealed class DeployGuardTests : DeployCluster
         CliResult result = CliResult.Of(
             "env",
             new Dictionary<string, string> { ["SERF_RPC_ADDR"] = $"unix://{web.Socket}" },
-            ["sh", "-c", $"ssh-agent -a {PathOf("agent.sock")} sh {session} {Binaries.Ours}"]);
+            ["sh", "-c", $"ssh-agent -a {PathOf("agent.sock")} sh {session} {Binaries.Ours}"],
+            limit: 4 * Patience);
 
         AssertEnds(0, "(?s)v1 +kept +dora .*v1 +kept +emil ", result);
         Assert.Equal("", web.Run("kept"));

@@ -74,7 +74,10 @@ public sealed class ServingTests : DeployCluster
         CliResult result = ResultOf(rollback);
         AssertEnds(0, "Only the exit code waits for web3", result);
         Assert.DoesNotContain("did not confirm", result.Error, StringComparison.Ordinal);
-        Assert.Equal(("v1 v2 v1", "v1"), (Runs("web3"), Runs("web4")));
+        Assert.Equal("v1", Runs("web4"));
+
+        // If the client is slow, web3 retries the kept v2 before the rollback.
+        Assert.Matches("^v1( v2)+ v1$", Runs("web3"));
     }
 
     [Fact]
