@@ -33,7 +33,9 @@ internal sealed class AdviceChecker(SimCluster cluster, ServiceLog log, KeptWork
                 return;
             }
 
-            Follow(offered[cluster.Random.Below(offered.Count)], agent);
+            Advice chosen = offered[cluster.Random.Below(offered.Count)];
+            bool namesOutage = scope == FailureScope.Everything && chosen.Text.StartsWith(Remedies.OutageFirst, StringComparison.Ordinal);
+            Follow(chosen with { NeedsRepair = chosen.NeedsRepair || namesOutage }, agent);
         }
     }
 
