@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text.RegularExpressions;
+using Serf.Cluster.Health;
 
 namespace Serf.Simulation.Kept;
 
@@ -9,6 +10,9 @@ namespace Serf.Simulation.Kept;
 /// <param name="NeedsRepair">The text says what to mend first.</param>
 internal sealed partial record Advice(string Text, TypedCommand Command, bool NeedsRepair)
 {
+    /// <summary>The text says to mend an outage before this forced deploy.</summary>
+    public bool NamesOutage { get; init; }
+
     [GeneratedRegex(@"serf (deploy|rollback)( [-=\w]+)+")]
     private static partial Regex WholeCommand { get; }
 
@@ -40,7 +44,11 @@ internal sealed partial record Advice(string Text, TypedCommand Command, bool Ne
             foreach (Match command in WholeCommand.Matches(line))
             {
                 bool givesUp = line[..command.Index].EndsWith("To give it up: ", StringComparison.Ordinal);
-                yield return new(line, TypedCommand.Parse(command.Value, name), needsRepair && !givesUp);
+                TypedCommand typed = TypedCommand.Parse(command.Value, name);
+                yield return new(line, typed, needsRepair && !givesUp)
+                {
+                    NamesOutage = typed.IsForced && lines.Exists(static one => one.StartsWith(Remedies.OutageFirst, StringComparison.Ordinal)),
+                };
             }
 
             if (AddedFlag.Match(line) is { Success: true } flag)

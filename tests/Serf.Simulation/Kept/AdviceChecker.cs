@@ -34,7 +34,7 @@ internal sealed class AdviceChecker(SimCluster cluster, ServiceLog log, KeptWork
             }
 
             Advice chosen = offered[cluster.Random.Below(offered.Count)];
-            bool namesOutage = scope == FailureScope.Everything && chosen.Text.StartsWith(Remedies.OutageFirst, StringComparison.Ordinal);
+            bool namesOutage = scope == FailureScope.Everything && chosen.NamesOutage;
             Follow(chosen with { NeedsRepair = chosen.NeedsRepair || namesOutage }, agent);
         }
     }
