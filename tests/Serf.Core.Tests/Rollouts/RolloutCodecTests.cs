@@ -132,12 +132,13 @@ public sealed class RolloutCodecTests
     public void A_state_without_a_valid_batch_is_none(string text) => Assert.Null(ResumeState.Parse(text));
 
     [Theory]
-    [InlineData(10, 20, 5000, 7, 5000)]
+    [InlineData(10, 20, 5000, 7, 4993)]
+    [InlineData(10, 4995, 5000, 9, 4996)]
     [InlineData(5000, 20, 5000, 0, 5001)]
     [InlineData(9000, 20, 5000, 7, 9008)]
     [InlineData(20, 9000, 5000, 1999, 10_000)]
     [InlineData(0, 0, -5, 0, 1)]
-    public void A_serial_is_the_time_unless_a_node_has_seen_a_later_one(
+    public void A_serial_is_about_the_time_unless_a_node_has_seen_a_later_one(
         ulong ofAgent, ulong ofNode, long wallTime, ulong random, ulong expected) =>
         Assert.Equal(expected, KeptSerial.Next(ofAgent, [_answer with { KeptSerial = ofNode }], wallTime, random));
 

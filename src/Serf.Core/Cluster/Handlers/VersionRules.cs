@@ -233,7 +233,7 @@ internal static class VersionRules
             return null;
         }
 
-        // Two clients that begin in the same millisecond choose the same serial. The first to finish wins.
+        // Two clients that begin together may choose the same serial. The first to finish wins.
         if (serial == name.Latest && name.KeptContent is { } kept && kept != ContentHash.OfVersion(offer.Event))
         {
             return VersionDecision.SkipReplaced;
