@@ -176,10 +176,7 @@ internal sealed class SimOptions
     /// <summary>Within this time a calm cluster has done what <see cref="Checkers.FinalCheck"/> asks of it.</summary>
     public TimeSpan ExamBound =>
         Exchange + Serf.UserCoalescePeriod + (QueryTimeout * KeyStepCountMax) + (Serf.BroadcastTimeout * 4)
-        + (Stores is null ? default : (SegmentRecovery.ContactTimeout * 2) + Meeting);
-
-    /// <summary>Two given nodes exchange states. If the others have dropped an event, they do not pass it on.</summary>
-    private TimeSpan Meeting => Stores!.SizeMax < Stores.SegmentSize * 4L ? Swim.PushPullInterval * NodeCount * 8 : default;
+        + (Stores is null ? default : SegmentRecovery.ContactTimeout * 2);
 
     private TimeSpan QueryTimeout =>
         Swim.GossipInterval * BroadcastQueue.RetransmitLimit(Serf.QueryTimeoutMultiplier, NodeCount);

@@ -80,7 +80,7 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
             // A first rollout stays unfinished when its machines retire. What the others have run is then not kept either.
             List<Machine> reached = cluster.Machines.FindAll(machine => runs.LastBatchOn(machine)?.Serial > serial);
             Machine? changed = cluster.Present.FirstOrDefault(
-                machine => (reached.Contains(machine) && !HasOnlyPlainRuns(machine)) || (reached.Count > 0 && ShowsRun(machine.Agent!)));
+                machine => reached.Contains(machine) || (reached.Count > 0 && ShowsRun(machine.Agent!)));
             return changed is null ? null : $"{changed} has a part of {subject}, which is not kept";
         }
 
@@ -92,16 +92,11 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
             && subject.TagOf(machine.Agent!).Length > 0 && !machine.Agent!.ShowsFailureOf(subject.Name) && !HasFailedCheck(machine);
     }
 
-    // Plain events have replaced what the batch has done.
-    private bool HasOnlyPlainRuns(Machine machine) => LastRunsOn(machine).TrueForAll(static run => run is { Event.Keep: null });
-
     private bool ShowsRun(SimAgent agent) => subject.TagOf(agent).Length > 0 || agent.ShowsFailureOf(subject.Name);
 
     // A repeat of the version runs only its check. A later batch without a check replaces that verdict.
-    // A try that has ended with its agent has not failed.
     private bool HasFailedCheck(Machine machine) =>
         machine.Runs.FindLast(run => run.Event.Name == subject.Name) is { Invocation.IsCheck: true, HasSucceeded: false } check
-        && (check.HasExited || check.Agent == machine.Agent)
         && check.Event.Keep!.Serial >= runs.LastBatchOn(machine)?.Serial;
 
     private List<SimRun?> LastRunsOn(Machine machine) =>

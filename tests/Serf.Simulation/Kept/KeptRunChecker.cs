@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;
@@ -116,7 +115,7 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
             return;
         }
 
-        if (outcome.IsUnchanged || outcome.Failure is AgentProcesses.StartFailure or FailureText.Interrupted)
+        if (outcome.IsUnchanged || outcome.Failure == AgentProcesses.StartFailure)
         {
             Reach(agent.Machine, step);
         }
