@@ -183,10 +183,12 @@ public sealed class AlarmRulesTests
         Assert.Equal(alarm, string.Concat(Alarms()).Split('|')[0]);
     }
 
-    [Fact]
-    public void A_failed_check_of_the_kept_version_is_an_alarm_until_it_passes()
+    [Theory]
+    [InlineData(HealthWait.NotPassed)]
+    [InlineData(HealthWait.NotBack)]
+    public void A_failed_check_of_the_kept_version_is_an_alarm_until_it_passes(string failure)
     {
-        Node("web1", KeptBatch(1, RecordState.Failed) with { Failure = HealthWait.NotPassed });
+        Node("web1", KeptBatch(1, RecordState.Failed) with { Failure = failure });
         KeepV1(isUnfinished: false, new KeptNode("web1", KeptNode.Current, "v1"));
         Assert.Equal(
             "If an outage is the cause, mend that first. To install it again: serf deploy -force deploy v1",
