@@ -61,7 +61,7 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
             return null;
         }
 
-        if (!planner.MayKeep && part.HasSaid("-expect") && lacking.Exists(machine => HasFailedBefore(machine, part) || LooksTaken(machine, part)))
+        if (!planner.MayKeep && part.HasSaid("-expect") && lacking.Exists(machine => MayBeTaken(machine, part)))
         {
             cluster.See("rollback: stopped by an earlier failure");
             return null;
@@ -85,6 +85,14 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
         SimRun? before = runs.FindLast(run => run.StartedAt < part.BegunAt);
         return runs.Exists(run => (run == before || run.StartedAt >= part.BegunAt) && part.Rollout.IsVersionOf(run));
     }
+
+    private bool MayBeTaken(Machine machine, RolloutPart part) =>
+        IsStillTaken(machine, part) || HasFailedBefore(machine, part) || LooksTaken(machine, part);
+
+    // An earlier batch of this version has taken it. Other versions may have failed there since.
+    private bool IsStillTaken(Machine machine, RolloutPart part) =>
+        log.Outages.Exists(run => run.Machine == machine && run.StartedAt < part.BegunAt && rollouts.PartOf(run) is not null
+            && part.Rollout.Concerns(run) && part.Rollout.IsVersionOf(run));
 
     private bool HasFailedBefore(Machine machine, RolloutPart part) =>
         (part.Sick.Contains(machine) || !log.Serves(machine, part.Rollout.Options.Name))
