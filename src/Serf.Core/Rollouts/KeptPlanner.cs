@@ -404,7 +404,9 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
                 Cluster = client.Cluster,
                 Time = client.WallTime,
                 LamportTime = 0,
-                FirstSerial = status?.Record is { } kept ? KeptEntry.FirstSerialOf(kept) : serial,
+                FirstSerial = status?.Record is { } kept
+                    ? KeptEntry.FirstSerialOf(kept)
+                    : KeptSerial.First(serial, client.WallTime),
             });
         }
     }

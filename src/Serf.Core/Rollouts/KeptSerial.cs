@@ -29,4 +29,7 @@ internal static class KeptSerial
         // A step forward would let quick deploys run ahead of the clocks.
         return now - (random % Math.Min(StepMax, now - known));
     }
+
+    /// <summary>The place of a new name among the others, which the random part of its serial must not lower.</summary>
+    public static ulong First(ulong serial, long wallTime) => Math.Max(serial, (ulong)Math.Max(wallTime, 0));
 }

@@ -142,6 +142,14 @@ public sealed class RolloutCodecTests
         ulong ofAgent, ulong ofNode, long wallTime, ulong random, ulong expected) =>
         Assert.Equal(expected, KeptSerial.Next(ofAgent, [_answer with { KeptSerial = ofNode }], wallTime, random));
 
+    [Fact]
+    public void Names_that_begin_within_a_second_keep_their_order()
+    {
+        static ulong FirstAt(long time, ulong random) => KeptSerial.First(KeptSerial.Next(0, [], time, random), time);
+
+        Assert.True(FirstAt(5000, random: 0) < FirstAt(5001, random: 999));
+    }
+
     private static ByteString PlanOf(string hex) =>
         ByteString.FromText("^|" + Base64Url.EncodeToString(Convert.FromHexString(hex)));
 }
