@@ -89,10 +89,10 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
     private bool MayBeTaken(Machine machine, RolloutPart part) =>
         IsStillTaken(machine, part) || HasFailedBefore(machine, part) || LooksTaken(machine, part);
 
-    // An earlier batch of this version has taken it. Other versions may have failed there since.
+    // An earlier batch of this version has taken it, and none has passed since. Other versions may have failed there too.
     private bool IsStillTaken(Machine machine, RolloutPart part) =>
         log.Outages.Exists(run => run.Machine == machine && run.StartedAt < part.BegunAt && rollouts.PartOf(run) is not null
-            && part.Rollout.Concerns(run) && part.Rollout.IsVersionOf(run));
+            && part.Rollout.Concerns(run) && part.Rollout.IsVersionOf(run) && log.PassedAt(SimVersion.Of(run.Event)) <= run.StartedAt);
 
     private bool HasFailedBefore(Machine machine, RolloutPart part) =>
         (part.Sick.Contains(machine) || !log.Serves(machine, part.Rollout.Options.Name))
