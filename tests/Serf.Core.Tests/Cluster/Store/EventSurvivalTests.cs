@@ -270,6 +270,24 @@ public class EventSurvivalTests
     }
 
     [Fact]
+    public void A_full_disk_refuses_an_own_event_behind_more_than_a_batch_of_others()
+    {
+        Begin(3, 27);
+        _folders["n1"].Fault = "no space left on device";
+        Send(_world.Hosts[0], 2000);
+        _world.Run(15);
+
+        long call = _world.Hosts[1].BeginEvent("item", "refused");
+        _world.Run(2);
+
+        Assert.Equal("no space left on device", _world.Hosts[1].Completed[call].Error);
+        _folders["n1"].Fault = null;
+        Send(_world.Hosts[1], 5);
+        _world.Run(30);
+        Check();
+    }
+
+    [Fact]
     public void What_a_full_disk_refused_comes_before_the_next_events_of_its_sender()
     {
         Begin(3, 28);
