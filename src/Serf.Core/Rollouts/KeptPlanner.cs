@@ -396,19 +396,21 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
         });
         yield return new NestedSteps(ListMembers());
         ulong serial = KeptSerial.Next(status?.Serial ?? 0, answers, client.WallTime, client.Random);
-        Target = wanted.Target.With(new KeepMark(step, serial));
-        if (MayHaveDetails(wanted, client))
+        ulong firstSerial = KeptSerial.First(serial, client.WallTime);
+        if (!MayHaveDetails(wanted, client))
         {
-            Target = Target.With(wanted.Details with
-            {
-                Cluster = client.Cluster,
-                Time = client.WallTime,
-                LamportTime = 0,
-                FirstSerial = status?.Record is { } kept
-                    ? KeptEntry.FirstSerialOf(kept)
-                    : KeptSerial.First(serial, client.WallTime),
-            });
+            // Nodes then order the names by their serials.
+            Target = wanted.Target.With(new KeepMark(step, firstSerial));
+            yield break;
         }
+
+        Target = wanted.Target.With(new KeepMark(step, serial)).With(wanted.Details with
+        {
+            Cluster = client.Cluster,
+            Time = client.WallTime,
+            LamportTime = 0,
+            FirstSerial = status?.Record is { } kept ? KeptEntry.FirstSerialOf(kept) : firstSerial,
+        });
     }
 
     private bool MayHaveDetails(WantedVersion wanted, ClientFacts client)

@@ -13,7 +13,9 @@ namespace Serf.Core.Tests.Rollouts;
 /// <summary>Runs one command of an example with the production planners, through the agent of the node a.</summary>
 internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRolloutReporter
 {
-    private static readonly ClientFacts _facts = new("a", Cluster: default, WallTime: 10, Random: 5);
+    public const long WallTime = 10;
+
+    private static readonly ClientFacts _facts = new("a", Cluster: default, WallTime, Random: 5);
 
     // Null unless a kept rollout has begun.
     private RolloutFacts? _result;

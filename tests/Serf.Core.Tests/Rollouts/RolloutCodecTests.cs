@@ -3,6 +3,7 @@ using System.Buffers.Text;
 using Serf.Cluster;
 using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
+using Serf.Cluster.Kept;
 using Serf.Primitives;
 using Serf.Rollouts;
 using Xunit;
@@ -148,6 +149,20 @@ public sealed class RolloutCodecTests
         static ulong FirstAt(long time, ulong random) => KeptSerial.First(KeptSerial.Next(0, [], time, random), time);
 
         Assert.True(FirstAt(5000, random: 0) < FirstAt(5001, random: 999));
+    }
+
+    [Theory]
+    [InlineData("nodes b")]
+    [InlineData("nodes b 1.19")]
+    public void A_new_name_is_ordered_by_the_time_of_its_client(string other)
+    {
+        ExampleFleet fleet = new();
+        fleet.Run("nodes a");
+        fleet.Run(other);
+
+        fleet.Run("keep v1");
+
+        Assert.Equal((ulong)ExampleClient.WallTime, KeptEntry.FirstSerialOf(fleet.Status.Record!));
     }
 
     private static ByteString PlanOf(string hex) =>
