@@ -85,6 +85,11 @@ internal abstract class AgentObserver
     {
     }
 
+    /// <summary>The node adds a run, or the verdict of a check, to its history.</summary>
+    public virtual void OnRunRecorded(SimAgent agent, HistoryEntry run)
+    {
+    }
+
     /// <summary>The work queue gives a job to a handler.</summary>
     public virtual void OnJobGiven(SimAgent agent, HandlerInvocation invocation)
     {

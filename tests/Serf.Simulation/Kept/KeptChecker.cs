@@ -89,7 +89,8 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
 
         // A batch can fail before it has a process, and a machine without its tag is out of service.
         bool Has(Machine machine) => LastRunsOn(machine) is [_, ..] last && last.TrueForAll(run => IsOf(run, kept) && HasVersion(run!))
-            && subject.TagOf(machine.Agent!).Length > 0 && !machine.Agent!.ShowsFailureOf(subject.Name) && !HasFailedCheck(machine);
+            && subject.TagOf(machine.Agent!).Length > 0 && !machine.Agent!.ShowsFailureOf(subject.Name)
+            && !HasFailedCheck(machine) && !runs.HasMissedCheck(machine);
     }
 
     private bool ShowsRun(SimAgent agent) => subject.TagOf(agent).Length > 0 || agent.ShowsFailureOf(subject.Name);
@@ -158,9 +159,9 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
     // A node stays where a later rollout that has stopped, or a later plain event, has left it.
     private bool Stands(SimRun run, KeptRelease kept)
     {
-        if (KeptRunChecker.IsPlain(run))
+        if (KeptRunChecker.IsPlain(run) && run.Event.LamportTime >= kept.LamportTime)
         {
-            return run.Event.LamportTime >= kept.LamportTime;
+            return true;
         }
 
         // It may have skipped that rollout's batch, or failed before a process. Only a deploy knows what has failed.

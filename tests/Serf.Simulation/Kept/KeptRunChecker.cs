@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;
@@ -28,6 +29,10 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
     // The highest serial that each machine has begun, or has skipped as unchanged.
     private readonly Dictionary<Machine, ulong> _reached = [];
     private readonly Dictionary<SimAgent, string> _tags = [];
+
+    // The last event of a rollout that has succeeded on each machine, and the agent that has reported that.
+    private readonly Dictionary<Machine, (EventId Id, SimAgent Agent)> _lastSuccesses = [];
+    private readonly HashSet<Machine> _late = [];
 
     // The machines that have failed at the name, or have refused it, perhaps without a process.
     private readonly HashSet<Machine> _givenUp = [];
@@ -72,6 +77,18 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
     /// <returns>The latest rollout that has reached the machine; null for none.</returns>
     public KeptRelease? LastBatchOn(Machine machine) => subject.Find(_reached.GetValueOrDefault(machine));
 
+    /// <summary>The check of its last batch has timed out while its agent was down, perhaps before the first try.</summary>
+    public bool HasMissedCheck(Machine machine) => _late.Contains(machine);
+
+    public override void OnRunRecorded(SimAgent agent, HistoryEntry run)
+    {
+        if (_lastSuccesses.TryGetValue(agent.Machine, out (EventId Id, SimAgent Agent) last) && last.Id == run.Id
+            && last.Agent != agent && run.Detail.StartsWith(HealthWait.NotBack, StringComparison.Ordinal))
+        {
+            _late.Add(agent.Machine);
+        }
+    }
+
     public override void OnAgentStarted(SimAgent agent)
     {
         List<SimAgent> others = [.. cluster.Agents.Where(one => one != agent)];
@@ -93,6 +110,7 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         }
 
         run.Agent.Host.Require(ExamineOrigin(run));
+        _late.Remove(run.Machine);
         if (!run.Invocation.IsCheck)
         {
             KeptRelease release = ReleaseOf(run);
@@ -124,6 +142,12 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         if (!outcome.IsRecheck && !agent.Machine.Runs.Exists(one => one.Event.Id == step.Id))
         {
             _restartedRuns.Remove(agent.Machine);
+        }
+
+        if (outcome.IsSuccess)
+        {
+            _lastSuccesses[agent.Machine] = (step.Id, agent);
+            _late.Remove(agent.Machine);
         }
 
         // That is no verdict: the check follows.
