@@ -42,6 +42,9 @@ internal sealed class ClientTurn(
     /// <summary>Null, or a rollout of this name that takes over.</summary>
     public TurnClaim? Newer => _others.Find(other => TurnRules.IsDisplacedBy(other, _own));
 
+    /// <summary>Another client has chosen the same serial, so neither takes over.</summary>
+    public bool SharesSerial { get; private set; }
+
     /// <summary>The deploy waits for its turn, and the rollout before it may restart its agent.</summary>
     public bool IsQueued { get; private set; }
 
@@ -116,6 +119,7 @@ internal sealed class ClientTurn(
 
         _readError = probe.AgentError;
         _turns.EndRound(clock());
+        SharesSerial |= _turns.Claims.Exists(claim => IsOwn(claim) && claim.Order.Hash != number);
         List<RpcMember> selected = survey.Members.FindAll(selection.Matches);
         List<RpcMember> pool = survey.Members.FindAll(member => selection.Target.Suits(member.Tags));
         _others = _turns.Claims.FindAll(claim => !IsOwn(claim) && Counts(claim, selected, pool));

@@ -396,21 +396,17 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
         });
         yield return new NestedSteps(ListMembers());
         ulong serial = KeptSerial.Next(status?.Serial ?? 0, answers, client.WallTime, client.Random);
-        ulong firstSerial = KeptSerial.First(serial, client.WallTime);
-        if (!MayHaveDetails(wanted, client))
+        Target = wanted.Target.With(new KeepMark(step, serial));
+        if (MayHaveDetails(wanted, client))
         {
-            // Nodes then order the names by their serials.
-            Target = wanted.Target.With(new KeepMark(step, firstSerial));
-            yield break;
+            Target = Target.With(wanted.Details with
+            {
+                Cluster = client.Cluster,
+                Time = client.WallTime,
+                LamportTime = 0,
+                FirstSerial = status?.Record is { } kept ? KeptEntry.FirstSerialOf(kept) : serial,
+            });
         }
-
-        Target = wanted.Target.With(new KeepMark(step, serial)).With(wanted.Details with
-        {
-            Cluster = client.Cluster,
-            Time = client.WallTime,
-            LamportTime = 0,
-            FirstSerial = status?.Record is { } kept ? KeptEntry.FirstSerialOf(kept) : firstSerial,
-        });
     }
 
     private bool MayHaveDetails(WantedVersion wanted, ClientFacts client)

@@ -8,7 +8,7 @@ namespace Serf.Rollouts;
 /// <summary>The hybrid logical clock of the rollouts of a kept name (<c>docs/protocol/kept.md#events</c>).</summary>
 internal static class KeptSerial
 {
-    // Two clients that begin together would otherwise choose the same serial, and neither would yield.
+    // While serials are ahead of the clocks, two clients that begin together would otherwise choose the same one.
     private const ulong StepMax = 1000;
 
     /// <summary>
@@ -21,15 +21,6 @@ internal static class KeptSerial
     {
         ulong known = answers.Select(static answer => answer.KeptSerial).Append(ofAgent).Max();
         ulong now = (ulong)Math.Max(wallTime, 0);
-        if (now <= known)
-        {
-            return known + 1 + (random % StepMax);
-        }
-
-        // A step forward would let quick deploys run ahead of the clocks.
-        return now - (random % Math.Min(StepMax, now - known));
+        return now > known ? now : known + 1 + (random % StepMax);
     }
-
-    /// <summary>The place of a new name among the others, which the random part of its serial must not lower.</summary>
-    public static ulong First(ulong serial, long wallTime) => Math.Max(serial, (ulong)Math.Max(wallTime, 0));
 }

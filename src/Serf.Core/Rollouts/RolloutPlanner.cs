@@ -75,6 +75,9 @@ internal sealed partial class RolloutPlanner
     /// <inheritdoc cref="StopReason.Conflict"/>
     public bool HasConflict => Stop is { Reason: StopReason.Conflict };
 
+    /// <summary>A rollout with the same serial goes on. A rollback would stop that one too.</summary>
+    public bool HasLostTie => HasConflict && _turn.SharesSerial;
+
     /// <summary>After the last step: enough nodes have succeeded.</summary>
     public bool HasSucceeded => Stop is null && Outcome.Verdict == OutcomeVerdict.Success;
 

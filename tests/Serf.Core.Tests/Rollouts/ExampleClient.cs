@@ -13,9 +13,7 @@ namespace Serf.Core.Tests.Rollouts;
 /// <summary>Runs one command of an example with the production planners, through the agent of the node a.</summary>
 internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRolloutReporter
 {
-    public const long WallTime = 10;
-
-    private static readonly ClientFacts _facts = new("a", Cluster: default, WallTime, Random: 5);
+    private static readonly ClientFacts _facts = new("a", Cluster: default, WallTime: 10, Random: 5);
 
     // Null unless a kept rollout has begun.
     private RolloutFacts? _result;
@@ -155,6 +153,11 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
             IsWayBack = version.IsWayBack,
             KeptExpectation = KeptPlanner.GuardOf(line.Value("-batch") is not null, Expected),
         }, kept);
+        if (batches.HasLostTie)
+        {
+            fleet.Output.Add("lose a tie");
+        }
+
         DoSteps(batches.MayKeep ? kept.Keep(batches) : kept.SurveyFailure(batches));
         RolloutEnd success = kept.IsTrial ? RolloutEnd.TrialPassed : RolloutEnd.Repaired;
         _result = RolloutFacts.Of(batches.HasSucceeded ? success : RolloutEnd.Failed, kept, batches);

@@ -3,7 +3,6 @@ using System.Buffers.Text;
 using Serf.Cluster;
 using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
-using Serf.Cluster.Kept;
 using Serf.Primitives;
 using Serf.Rollouts;
 using Xunit;
@@ -133,37 +132,14 @@ public sealed class RolloutCodecTests
     public void A_state_without_a_valid_batch_is_none(string text) => Assert.Null(ResumeState.Parse(text));
 
     [Theory]
-    [InlineData(10, 20, 5000, 7, 4993)]
-    [InlineData(10, 4995, 5000, 9, 4996)]
+    [InlineData(10, 20, 5000, 7, 5000)]
     [InlineData(5000, 20, 5000, 0, 5001)]
     [InlineData(9000, 20, 5000, 7, 9008)]
     [InlineData(20, 9000, 5000, 1999, 10_000)]
     [InlineData(0, 0, -5, 0, 1)]
-    public void A_serial_is_about_the_time_unless_a_node_has_seen_a_later_one(
+    public void A_serial_is_the_time_unless_a_node_has_seen_a_later_one(
         ulong ofAgent, ulong ofNode, long wallTime, ulong random, ulong expected) =>
         Assert.Equal(expected, KeptSerial.Next(ofAgent, [_answer with { KeptSerial = ofNode }], wallTime, random));
-
-    [Fact]
-    public void Names_that_begin_within_a_second_keep_their_order()
-    {
-        static ulong FirstAt(long time, ulong random) => KeptSerial.First(KeptSerial.Next(0, [], time, random), time);
-
-        Assert.True(FirstAt(5000, random: 0) < FirstAt(5001, random: 999));
-    }
-
-    [Theory]
-    [InlineData("nodes b")]
-    [InlineData("nodes b 1.19")]
-    public void A_new_name_is_ordered_by_the_time_of_its_client(string other)
-    {
-        ExampleFleet fleet = new();
-        fleet.Run("nodes a");
-        fleet.Run(other);
-
-        fleet.Run("keep v1");
-
-        Assert.Equal((ulong)ExampleClient.WallTime, KeptEntry.FirstSerialOf(fleet.Status.Record!));
-    }
 
     private static ByteString PlanOf(string hex) =>
         ByteString.FromText("^|" + Base64Url.EncodeToString(Convert.FromHexString(hex)));

@@ -51,7 +51,7 @@ internal sealed class KeptRollout : IProgressReporter
     /// <summary>Takes the verdict; null to print it at once.</summary>
     public VerdictPrinter? Verdicts { get; init; }
 
-    /// <summary>The caller is to roll back after a failure. One that leaves nothing to undo resets this.</summary>
+    /// <summary>The caller is to roll back after a failure. One that needs no rollback resets this.</summary>
     public bool RollsBack { get; set; }
 
     /// <inheritdoc cref="KeptPlanner.GuardOf" path="/returns"/>
@@ -324,6 +324,12 @@ internal sealed class KeptRollout : IProgressReporter
         if (stop == StopReason.BeforeFailed)
         {
             RollsBack &= Planner.After is { } after && VersionChoice.InheritsChanges(Status, after);
+        }
+
+        if (RollsBack && rollout.Planner.HasLostTie)
+        {
+            Print("No rollback: somebody has begun another rollout at the same time");
+            RollsBack = false;
         }
 
         if (status == 0)

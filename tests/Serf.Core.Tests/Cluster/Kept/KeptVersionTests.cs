@@ -171,7 +171,7 @@ public sealed class KeptVersionTests
         KeptDetails details = entry.Record!.Details!;
         Assert.Equal(["v3", "v2", "v1", "bad"], entry.Versions.Append(entry.LastDeploy!).Select(KeptEntry.LabelOf));
         Assert.Equal((true, "2", TimeSpan.FromSeconds(1)), (details.IsRollback, details.Batch, details.Pause));
-        Assert.Equal(("true", (ulong)entry.Versions[2].Details!.Time), (details.Health!.Check, details.FirstSerial));
+        Assert.Equal(("true", entry.Versions[2].Keep!.Serial), (details.Health!.Check, details.FirstSerial));
         Assert.Equal("sh deploy.sh"u8.ToArray(), entry.Record.Payload);
         Assert.Equal(stored, KeptTable.Format.Wrap(table.Encode()));
     }
