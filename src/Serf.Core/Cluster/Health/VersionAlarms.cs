@@ -223,6 +223,12 @@ internal sealed class VersionAlarms(
             return false;
         }
 
+        // No batch follows a plain event, and one each minute would hide the alarm for ever.
+        if (record.Mark.Origin == RunOrigin.Sent && record.Mark.Rollout == default)
+        {
+            return false;
+        }
+
         return record.State == RecordState.Ok || !HasLostClient(record.Mark);
     }
 

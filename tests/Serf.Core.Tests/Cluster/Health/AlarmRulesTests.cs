@@ -267,6 +267,16 @@ public sealed class AlarmRulesTests
     }
 
     [Fact]
+    public void A_plain_event_on_one_node_does_not_hide_a_rollout_that_has_stopped_on_another()
+    {
+        Node("web1", KeptBatch(2, RecordState.Ok));
+        Node("web2", Plain(1) with { IsRecent = true });
+        KeepV1(isUnfinished: true, new("web1", KeptNode.Differs, "v2"), new("web2", KeptNode.Current, "v1"));
+
+        Assert.Equal(["deploy v1 is missing on web1|web1: version v2"], Alarms());
+    }
+
+    [Fact]
     public void A_trial_does_not_hide_a_catch_up_that_hangs()
     {
         Node("web1", Batch(2) with { IsRecent = true, Mark = Batch(2).Mark with { Origin = RunOrigin.Kept } });
