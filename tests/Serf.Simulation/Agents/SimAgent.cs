@@ -310,7 +310,6 @@ internal sealed class SimAgent : IHandlerLinkHost
 
     void IHandlerLinkHost.Post(Action<Instant> work, bool canWait) => Post(work);
 
-    // The history and the feeds of clients are no part of the core.
     void IHandlerLinkHost.RunEnded(HistoryEntry run) => Cluster.Tell(observer => observer.OnRunRecorded(this, run));
 
     private void FinishCommands(Instant since, Action finished)

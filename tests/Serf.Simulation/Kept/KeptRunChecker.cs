@@ -133,7 +133,8 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
             return;
         }
 
-        if (outcome.IsUnchanged || outcome.Failure == AgentProcesses.StartFailure)
+        // An agent can end between the record of a run and its process.
+        if (outcome.IsUnchanged || outcome.Failure is AgentProcesses.StartFailure or FailureText.Interrupted)
         {
             Reach(agent.Machine, step);
         }
