@@ -102,6 +102,28 @@ public sealed class KeptHandlerTests : KeptCluster
     }
 
     [Fact]
+    public void A_node_that_has_missed_its_reboot_skips_the_same_version_once_that_is_kept_without_one()
+    {
+        Agent client = Node("client", null);
+        UseOtherBootId();
+        Agent web1 = Web("web1", client);
+        Agent web2 = Web("web2", web1);
+        RollOut(web1, "v1");
+        AssertEnds(1, "has not rebooted", Roll(client, "v2", "-batch=2", "-reboot", "-check-timeout=1s"));
+        End(web2, Signal.Terminate);
+        (string first, string second) = (Runs(web1), Runs(web2));
+
+        RollOut(web1, "v2");
+        web2 = Return("web2", web1);
+
+        Eventually.True("web2 shows v2", Patience, () => TagOf(web2) == "v2", web2.Process.Describe);
+        End(web2, Signal.Terminate);
+        web2 = Return("web2", web1);
+        Eventually.True("web2 still shows v2", Patience, () => TagOf(web2) == "v2", web2.Process.Describe);
+        Assert.Equal((first, second), (Runs(web1), Runs(web2)));
+    }
+
+    [Fact]
     public void A_node_that_returns_skips_a_plain_trial_that_was_rolled_back()
     {
         Agent web1 = Web("web1", null);

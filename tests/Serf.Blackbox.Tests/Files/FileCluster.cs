@@ -16,6 +16,7 @@ public abstract class FileCluster : BlackboxTest
     protected static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private readonly Dictionary<string, (string Address, string[] Flags)> _nodes = [];
+    private string[]? _inside;
 
     protected FileCluster()
     {
@@ -46,7 +47,15 @@ public abstract class FileCluster : BlackboxTest
     protected Agent Return(string name, Agent? other)
     {
         (string address, string[] flags) = _nodes[name];
-        return Joined(new Agent(Binaries.Ours, name, address, [HttpPort.Flag(address), .. flags]), other);
+        return Joined(new Agent(Binaries.Ours, name, address, [HttpPort.Flag(address), .. flags], inside: _inside), other);
+    }
+
+    /// <summary>Nodes that start from now on share another boot ID, with their clients.</summary>
+    protected void UseOtherBootId()
+    {
+        Require.MountNamespaces();
+        string mount = $"mount --bind {Write("boot", "other")} /proc/sys/kernel/random/boot_id";
+        _inside = ["unshare", "-m", "sh", "-c", mount + " && exec \"$@\"", "sh"];
     }
 
     /// <summary>Starts a node whose store is on a disk of its own with 4 MiB.</summary>

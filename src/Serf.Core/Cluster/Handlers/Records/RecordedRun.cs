@@ -65,7 +65,7 @@ internal struct RecordedRun
 
     public readonly bool Exists => Event is not null || KnownMark is not null;
 
-    /// <summary>A catch-up counts as a batch if it is of a deploy, or expects a restart.</summary>
+    /// <summary>A catch-up counts as a batch if it is of a deploy, or follows a missed restart.</summary>
     public readonly bool IsOfBatch => (Event ?? EarlierBatch) is { IsDeploy: true } or { OwesReturn: true }
         || (Event?.Rollout ?? KnownMark?.Rollout ?? default) != default;
 

@@ -354,7 +354,13 @@ internal sealed class RunRecorder(
         }
 
         // A handler that has a kept version already succeeds without a start.
-        if (!outcome.IsUnchanged || userEvent.Rollout == default)
+        if (!outcome.IsUnchanged)
+        {
+            return null;
+        }
+
+        // A skipped catch-up changes nothing, unless it ends the failure of a missed restart.
+        if (userEvent.Rollout == default && !userEvent.OwesReturn)
         {
             return null;
         }
