@@ -108,6 +108,49 @@ public class CatchUpTests
     }
 
     [Fact]
+    public void A_peer_that_shares_only_the_end_of_a_block_does_not_keep_a_node_from_fetching_the_rest()
+    {
+        ClusterWorld world = new(54);
+        MemoryDirectory folder = new();
+        SerfOptions options = _options with { EventBufferCount = 16 };
+        SerfHost plain = world.Add("plain", options, _swim);
+        SerfHost holder = world.Add("holder", options, _swim, store: new MemoryDirectory());
+        SerfHost late = world.Add("late", options, _swim, store: new MemoryDirectory());
+        SerfHost node = world.Add("node", options, _swim, store: folder);
+        world.Net.StreamPasses = (from, to) => from == plain || to == plain || (from != late && to != late);
+        node.Join([holder]);
+        world.Run(3);
+        plain.Join([holder, late]);
+        world.Run(3);
+        plain.BeginEvent("first", "");
+        world.Run(3);
+        world.Kill(node);
+        for (int number = 0; number < 100; number++)
+        {
+            plain.BeginEvent("missed", $"{number}");
+            world.Run(0.2);
+        }
+
+        // Both stores have all events, but their common lineage begins only now.
+        world.Net.StreamPasses = (_, _) => true;
+        late.Join([holder]);
+        world.Run(10);
+        Assert.Equal((100, 100), (holder.CountOf("user missed"), late.CountOf("user missed")));
+        node = world.Add("node", options, _swim, node.Address, store: folder);
+        world.Net.StreamPasses = (from, to) => from == late || to == late;
+        node.Join([late]);
+        world.Run(30);
+        node.Join([late]);
+        world.Run(5);
+        Assert.InRange(node.CountOf("user missed"), 0, 99);
+
+        world.Net.StreamPasses = (_, _) => true;
+        node.Join([holder]);
+        world.Run(30);
+        Assert.Equal(100, node.CountOf("user missed"));
+    }
+
+    [Fact]
     public void A_store_that_meets_another_long_after_its_return_gets_what_it_missed()
     {
         ClusterWorld world = new(53);

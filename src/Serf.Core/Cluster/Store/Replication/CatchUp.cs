@@ -56,7 +56,9 @@ internal sealed class CatchUp(
 
     private readonly WaitingEvents _held = new();
     private readonly List<Action<Instant>> _waitingCalls = [];
-    private readonly HashSet<(ulong Block, ulong Sum)> _settled = [];
+
+    // The Lamport time from which each was fetched. Another peer with the same sum may share more of the block.
+    private readonly Dictionary<(ulong Block, ulong Sum), ulong> _settled = [];
     private readonly ByteBuffer _output = new();
     private StoreTransfer? _transfer;
     private Instant _comparedAt = Instant.Never;
@@ -368,12 +370,12 @@ internal sealed class CatchUp(
                 continue;
             }
 
-            if (block < BlockChecksums.BlockOf(from) || !MayLackEvents(block, sum))
+            ulong start = Math.Max(from, block * BlockChecksums.BlockSize);
+            if (block < BlockChecksums.BlockOf(from) || !MayLackEvents(block, sum, start))
             {
                 continue;
             }
 
-            ulong start = Math.Max(from, block * BlockChecksums.BlockSize);
             ulong end = index == sums.Count - 1 ? ulong.MaxValue : (block + 1) * BlockChecksums.BlockSize;
             transfer.Add(start, end);
             transfer.Blocks.Add((block, sum));
@@ -397,7 +399,8 @@ internal sealed class CatchUp(
     }
 
     /// <param name="sum">The peer's sum of the block.</param>
-    private bool MayLackEvents(ulong block, ulong sum)
+    /// <param name="start">The first Lamport time of the block that this node wants from the peer.</param>
+    private bool MayLackEvents(ulong block, ulong sum, ulong start)
     {
         if (sum == 0 || sum == writer.Sums.SumOf(block))
         {
@@ -405,7 +408,8 @@ internal sealed class CatchUp(
         }
 
         // Fetching the block has not removed this difference before, but a damaged file needs its events again.
-        return !_settled.Contains((block, sum)) || writer.HasDamage;
+        bool isSettled = _settled.TryGetValue((block, sum), out ulong fetchedFrom) && fetchedFrom <= start;
+        return !isSettled || writer.HasDamage;
     }
 
     private void AskForNext(Instant now)
@@ -510,7 +514,7 @@ internal sealed class CatchUp(
             if (sum != writer.Sums.SumOf(block) && reorderBuffer.Count == 0
                 && _settled.Count < SettledCountMax)
             {
-                _settled.Add((block, sum));
+                _settled[(block, sum)] = transfer.TakenFrom;
             }
         }
 
