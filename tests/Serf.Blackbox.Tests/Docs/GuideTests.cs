@@ -204,6 +204,7 @@ public sealed class GuideTests : BlackboxTest
         Run("export SERF_SELF_NAME=web1; " + backup);
         Assert.Equal("", Run("export SERF_SELF_NAME=web3 SERF_RPC_ADDR=127.0.0.3:7373; ! " + backup));
         Assert.Equal("web1/srv/db.sql.gz\nrow\n", Run("ls web?/srv/db*; zcat web?/srv/db*"));
+        Assert.Equal("600\n", Run("stat -c %a web1/srv/db.sql.gz"));
 
         Run(_guide["due.cron"].Split(" root ")[1]);
         Assert.Contains("row", Run("serf queue -list myapp-jobs"), StringComparison.Ordinal);
