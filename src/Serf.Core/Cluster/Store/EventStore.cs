@@ -244,23 +244,16 @@ internal sealed partial class EventStore
             events.Clear();
             Forget();
             EndRepair();
+            if (SegmentOf(position).Damage is null)
+            {
+                // The damage has hit no event, so the repair is over.
+                Read(ref position, events);
+            }
+
             return;
         }
 
-        if (segment is { Damage: null, IsLossLogged: false })
-        {
-            segment.IsLossLogged = true;
-            _log.Write(
-                LogLevel.Err, $"serf: Event store: {end - next} events cannot be read in {segment.File}");
-        }
-
-        // Nothing tells which events these were, so a replay would deliver them again.
-        if (segment is { IsPacked: true, HasIndex: false } && Floor <= segment.TimeMax)
-        {
-            _head.Floor = segment.TimeMax + 1;
-            _ = WriteHead();
-        }
-
+        RecordLoss(segment, end - next);
         position = end;
     }
 
@@ -332,6 +325,23 @@ internal sealed partial class EventStore
         _head.Lineages.Clear();
         _head.Lineages.AddRange(lineages);
         return WriteHead();
+    }
+
+    private void RecordLoss(StoreSegment segment, ulong count)
+    {
+        if (segment is { Damage: null, IsLossLogged: false })
+        {
+            segment.IsLossLogged = true;
+            _log.Write(
+                LogLevel.Err, $"serf: Event store: {count} events cannot be read in {segment.File}");
+        }
+
+        // Nothing tells which events these were, so a replay would deliver them again.
+        if (segment is { IsPacked: true, HasIndex: false } && Floor <= segment.TimeMax)
+        {
+            _head.Floor = segment.TimeMax + 1;
+            _ = WriteHead();
+        }
     }
 
     // The first segment that ends after a position. If the event at that position was lost, the segment also

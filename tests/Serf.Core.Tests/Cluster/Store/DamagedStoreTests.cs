@@ -4,6 +4,7 @@ using System.Linq;
 using System.Text;
 using Serf.Cluster;
 using Serf.Cluster.Store;
+using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Repair;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
@@ -222,6 +223,35 @@ public class DamagedStoreTests
         List<UserEvent> added = [];
         Assert.Null(rest.Merge(_peer, added));
         Assert.Empty(added);
+    }
+
+    [Fact]
+    public void A_damaged_note_hides_none_of_the_events_after_it()
+    {
+        EventStore store = Open();
+        using ByteBuffer note = new();
+        RecordContent.Write(StoreRecord.ExcludedKind, new EventId(Count, 0xa1b2c3d4e5f69788), note);
+        Assert.Null(store.AddNotes(note.Written));
+        for (ulong time = Count + 1; time <= 2 * Count; time++)
+        {
+            Assert.Null(store.Append([Later(time)], Now));
+            store.Tidy(Now);
+        }
+
+        byte[] hash = note.Written[^6..].ToArray();
+        (string file, byte[] content) = Assert.Single(_folder.Files, one => one.Value.AsSpan().IndexOf(hash) >= 0);
+        Assert.EndsWith(".lz4", file, StringComparison.Ordinal);
+        content[content.AsSpan().IndexOf(hash)] ^= 4;
+
+        store = Open();
+        List<UserEvent> events = [];
+        ulong position = Count;
+        store.Read(ref position, events);
+        Assert.Contains(events, static one => one.Position == Count);
+        Assert.Null(store.Append([Later(Count + 1)], Now));
+        Assert.Equal(2 * Count, ReadAll(Open()).Count);
+
+        static UserEvent Later(ulong time) => new(time, ByteString.FromText("later"), new byte[30], coalesce: false);
     }
 
     [Fact]

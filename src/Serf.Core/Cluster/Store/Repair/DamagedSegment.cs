@@ -39,7 +39,7 @@ internal sealed class DamagedSegment
         if (file is { } rest)
         {
             int last = 0;
-            StoreSalvage.Visit(directory, rest, table, (in StoreRecord record) =>
+            HasRecordsAfterDamage = StoreSalvage.Visit(directory, rest, table, (in StoreRecord record) =>
             {
                 RecordContent? content = RecordContent.Of(record);
                 if (content is { IsKnown: true } known && _indexes.TryGetValue(known.Id, out int index))
@@ -62,6 +62,9 @@ internal sealed class DamagedSegment
     public List<EventId> Ids { get; }
 
     public int MissingCount { get; private set; }
+
+    /// <summary>Ordinary reads do not reach those, so the file needs a repair even if no event is missing.</summary>
+    public bool HasRecordsAfterDamage { get; }
 
     public ulong TimeMax { get; }
 

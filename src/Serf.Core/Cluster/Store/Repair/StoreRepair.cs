@@ -117,7 +117,7 @@ internal sealed class StoreRepair(
             segment.HasIndex = false;
         }
 
-        if (damage.MissingCount == 0 || damage.Ids.Count != segment.Count)
+        if (damage is { MissingCount: 0, HasRecordsAfterDamage: false } || damage.Ids.Count != segment.Count)
         {
             return false;
         }

@@ -72,7 +72,8 @@ internal static class StoreSalvage
 
     /// <summary>Visits all records that can be read.</summary>
     /// <param name="table">The chunks of a packed file; null for one that is not packed.</param>
-    public static void Visit(IStoreDirectory directory, StoreFile file, StoreSegment? table, Visitor visit)
+    /// <returns>Whether one of them follows damaged bytes.</returns>
+    public static bool Visit(IStoreDirectory directory, StoreFile file, StoreSegment? table, Visitor visit)
     {
         using ByteBuffer content = new();
         using ByteBuffer unpacked = new();
@@ -87,9 +88,15 @@ internal static class StoreSalvage
         }
 
         ReadOnlySpan<byte> records = table is null ? content.Written : unpacked.Written;
+        int restSize = records.Length;
+        bool hasSkipped = false;
         while (TryFind(ref records, out StoreRecord record))
         {
+            restSize -= record.Whole.Length;
+            hasSkipped |= records.Length < restSize;
             visit(record);
         }
+
+        return hasSkipped;
     }
 }
