@@ -1,5 +1,6 @@
 using System;
 using System.Threading;
+using Serf.Library.Tests.Contract;
 using Serf.Library.Tests.Embedded;
 using Serf.Native;
 using Xunit.Runner.InProc.SystemConsole;
@@ -21,12 +22,29 @@ internal static class Program
         return ConsoleRunner.Run(words).GetAwaiter().GetResult();
     }
 
+    /// <inheritdoc cref="ClusterFixture.JoinAsync"/>
+    private static void Join(ISerfCluster node, string seed)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                node.JoinAsync([seed]).AsTask().GetAwaiter().GetResult();
+                return;
+            }
+            catch (ClusterException exception) when (ClusterFixture.MayRepeatJoin(exception, attempt))
+            {
+                continue;
+            }
+        }
+    }
+
     /// <summary>An application whose thread pool is blocked, which a test starts as a process.</summary>
     private static void RunBlocked(string seed)
     {
         SerfNodeOptions options = NodeFixture.Options("blocked");
         ISerfCluster node = SerfCluster.StartAsync(options).GetAwaiter().GetResult();
-        node.JoinAsync([seed]).AsTask().Wait();
+        Join(node, seed);
 
         int count = Environment.ProcessorCount;
         bool isLimited = ThreadPool.SetMinThreads(count, 1) && ThreadPool.SetMaxThreads(count, 1);

@@ -60,6 +60,11 @@ public abstract class ClusterFixture : IAsyncDisposable
         }
     }
 
+    /// <summary>A join ends with EOF if the other side has timed out first.</summary>
+    public static bool MayRepeatJoin(ClusterException exception, int attempt) => attempt < 10
+        && (exception.Message.Contains("i/o timeout", StringComparison.Ordinal)
+            || exception.Message.Contains(": EOF", StringComparison.Ordinal));
+
     /// <summary>Repeats a join, because code that is still being compiled can miss the local profile's one second.</summary>
     public async Task<int> JoinAsync(ISerfCluster member, params string[] addresses)
     {
@@ -69,8 +74,7 @@ public abstract class ClusterFixture : IAsyncDisposable
             {
                 return await RunAsync(member.JoinAsync(addresses));
             }
-            catch (ClusterException exception) when (
-                attempt < 10 && exception.Message.Contains("i/o timeout", StringComparison.Ordinal))
+            catch (ClusterException exception) when (MayRepeatJoin(exception, attempt))
             {
                 continue;
             }
