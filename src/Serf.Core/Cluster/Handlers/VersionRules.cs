@@ -188,6 +188,12 @@ internal static class VersionRules
             return VersionDecision.SkipRunBefore;
         }
 
+        // An earlier rollout of the same version has passed its check since the node asked.
+        if (have.Has(offer.Event))
+        {
+            return VersionDecision.SkipUnchanged;
+        }
+
         return null;
     }
 
