@@ -78,7 +78,7 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
     public KeptRelease? LastBatchOn(Machine machine) => subject.Find(_reached.GetValueOrDefault(machine));
 
     /// <summary>The check of its last batch has timed out while its agent was down, perhaps before the first try.</summary>
-    public bool HasMissedCheck(Machine machine) => _late.Contains(machine);
+    public bool HasMissedCheck(Machine machine) => subject.IsDeploy && _late.Contains(machine);
 
     public override void OnRunRecorded(SimAgent agent, HistoryEntry run)
     {

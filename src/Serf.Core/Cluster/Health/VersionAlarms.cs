@@ -206,11 +206,22 @@ internal sealed class VersionAlarms(
         return nodes.Count == 0 ? [] : [KeptNotices.OfFailedCheck(status, nodes)];
     }
 
-    // A node that has run only the check keeps its version. Its agent may have been down at the timeout.
-    private bool HasFailedCheck(KeptNode node) => node.State == KeptNode.Current
-        && RecordOf(node.Name) is { } record && HasKeptLabel(record.Label)
-        && (record.Failure.StartsWith(HealthWait.NotPassed, StringComparison.Ordinal)
-            || record.Failure.StartsWith(HealthWait.NotBack, StringComparison.Ordinal));
+    // A node that has run only the check keeps its version.
+    private bool HasFailedCheck(KeptNode node)
+    {
+        if (node.State != KeptNode.Current || RecordOf(node.Name) is not { } record || !HasKeptLabel(record.Label))
+        {
+            return false;
+        }
+
+        // Its agent was down at the timeout. A kept event has no check, so its node has only restarted late.
+        if (record.Failure.StartsWith(HealthWait.NotBack, StringComparison.Ordinal))
+        {
+            return status.IsDeploy;
+        }
+
+        return record.Failure.StartsWith(HealthWait.NotPassed, StringComparison.Ordinal);
+    }
 
     private bool HasFailedKeptVersion(KeptNode node) => RecordOf(node.Name) is { State: RecordState.Failed } record
         && HasKeptLabel(record.Label)

@@ -188,14 +188,28 @@ public sealed class AlarmRulesTests
     [InlineData(HealthWait.NotBack)]
     public void A_failed_check_of_the_kept_version_is_an_alarm_until_it_passes(string failure)
     {
-        Node("web1", KeptBatch(1, RecordState.Failed) with { Failure = failure });
-        KeepV1(isUnfinished: false, new KeptNode("web1", KeptNode.Current, "v1"));
+        RecordSummary passed = KeptBatch(1, RecordState.Ok) with { Key = RecordProbe.KeyOfDeploy(_deploy) };
+        Node("web1", passed with { State = RecordState.Failed, Failure = failure });
+        EventTarget target = EventTarget.Of([], []).With(new KeepMark(KeepStep.Record, 1))
+            .With(new KeptDetails { Label = "v1" }).With(new RemoteCommand(60));
+        UserEvent record = new(1, target.AddTo(_deploy), "v1"u8.ToArray(), coalesce: false);
+        _kept.Add(new(_deploy, 1, IsUnfinished: false, [new(record, "")], "", [new("web1", KeptNode.Current, "v1")]));
         Assert.Equal(
             "If an outage is the cause, mend that first. To install it again: serf deploy -force deploy v1",
             Assert.Single(Report().Alarms).Remedy);
 
-        _summaries["web1"].Records[0] = KeptBatch(1, RecordState.Ok);
+        _summaries["web1"].Records[0] = passed;
         Assert.Empty(Alarms());
+    }
+
+    [Fact]
+    public void A_node_that_has_a_kept_event_has_no_alarm_for_its_late_restart()
+    {
+        Node("web1", KeptBatch(1, RecordState.Failed) with { Failure = HealthWait.NotBack });
+        KeepV1(isUnfinished: false, new KeptNode("web1", KeptNode.Current, "v1"));
+
+        Assert.Empty(Alarms());
+        Assert.Empty(Report().Notices);
     }
 
     [Theory]
