@@ -99,7 +99,9 @@ internal sealed class VoterHandover(
 
         if (!VoterRoster.HasMajority(set, MayAnswer))
         {
-            return TakesLastMajority(set, now);
+            // A node that retires just after its start may not have met the voters that can decide its removal.
+            bool mayMeetMore = roster.AwaitsArrivals(now) && roster.Departing(now).Contains(gossip.Self);
+            return mayMeetMore || TakesLastMajority(set, now);
         }
 
         if (Node.Options.Lifetime != NodeLifetime.Lasting)

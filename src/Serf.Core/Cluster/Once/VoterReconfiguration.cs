@@ -62,7 +62,7 @@ internal sealed class VoterReconfiguration(
         VoterSet set = store.Set!;
         List<ClusterMember> candidates = roster.Candidates(now);
         List<Voter> alive = roster.With(VoterStanding.Alive, now);
-        if (now < roster.ArrivalsEnd && Array.Exists(set.Voters, voter => peers.Find(voter.Name) is null))
+        if (roster.AwaitsArrivals(now))
         {
             DueAt = roster.ArrivalsEnd;
         }

@@ -48,6 +48,10 @@ internal sealed class VoterRoster(
     /// <summary>Another member has come, gone or changed.</summary>
     public void OnMemberChanged(Instant now) => ArrivalsEnd = Instant.Min(ArrivalsEnd, now + _arrivalTime);
 
+    /// <summary>A voter is no member yet, perhaps only because this node has just started.</summary>
+    public bool AwaitsArrivals(Instant now) =>
+        now < ArrivalsEnd && Array.Exists(Set.Voters, voter => peers.Find(voter.Name) is null);
+
     public List<Voter> With(VoterStanding standing, Instant now) => Where(voter => StandingOf(voter, now) == standing);
 
     /// <summary>The voters that must go, those that are gone first.</summary>

@@ -82,6 +82,24 @@ public sealed class VoterLifetimeTests
     }
 
     [Fact]
+    public void A_voter_that_retires_just_after_its_start_waits_for_the_voters_that_it_has_not_met()
+    {
+        Machine[] servers = Form(4);
+        Stop(servers);
+        servers[0].Start();
+        servers[1].Start();
+        servers[0].Join([servers[1]]);
+        _cluster.Run(0.2);
+
+        servers[0].Retire();
+        _cluster.Run(1.5);
+        Start(servers[2]);
+
+        Assert.Equal("n1, n2, n3", $"{servers[1].Set}");
+        Assert.Equal(OnceOutcome.Won, Call(servers[2], "key").Outcome);
+    }
+
+    [Fact]
     public void No_replacement_leaves_the_majority_to_voters_that_retire()
     {
         Machine[] servers = Form(7);
