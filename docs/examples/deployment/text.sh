@@ -14,7 +14,7 @@ require_text() {
     elif grep -q "$(printf '\r')" "$1"; then
         reason='has CRLF or CR line endings. Save it with LF'
     elif ! grep -q '[^[:space:]]' "$1"; then
-        reason='is empty. If you mean that, put a comment into it'
+        reason='is empty. Restore it. Only the file of secrets may hold just a comment'
     else
         return 0
     fi
