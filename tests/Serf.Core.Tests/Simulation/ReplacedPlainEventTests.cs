@@ -62,6 +62,31 @@ public sealed class ReplacedPlainEventTests
         Assert.Equal([false, true, false], away.Runs.ConvertAll(KeptRunChecker.IsPlain));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(9 * TimeSpan.MillisecondsPerMinute)]
+    public void A_node_shows_one_that_follows_a_deletion_whatever_the_clock_of_that(long clockError)
+    {
+        Machine entry = AddMachine();
+        _ = AddMachine();
+        _cluster.Form(2);
+        _cluster.Run(3);
+        RollOut(entry);
+        entry.ClockError = clockError;
+        NewClient().Begin(entry.Agent!, static client => client.Delete());
+        _cluster.Run(5);
+        entry.ClockError = 0;
+        Clients.IsCalm = false;
+        _cluster.Observers.Add(new FailingBatches());
+        RollOut(entry, expectedCount: 2);
+
+        entry.Agent!.Send(_subject.Name, "plain"u8.ToArray(), coalesce: false, static (_, _) => { });
+        _cluster.Run(30);
+
+        // Without these tags, nobody learns that the first rollout has not finished.
+        Assert.All(_cluster.Agents, agent => Assert.Equal("plain", agent.KeptTagOf(_subject.Name)));
+    }
+
     private KeptClient NewClient() =>
         new(_subject, new(_cluster, _subject, new KeptRunChecker(_cluster, _subject)), Clients, _cluster);
 
@@ -73,7 +98,7 @@ public sealed class ReplacedPlainEventTests
         return machine;
     }
 
-    private void RollOut(Machine entry)
+    private void RollOut(Machine entry, int expectedCount = 1)
     {
         WantedVersion wanted = new([1], EventTarget.Of([], [KeptRelease.Tag]), new() { Batch = "1" });
         KeptClient client = NewClient();
@@ -81,7 +106,7 @@ public sealed class ReplacedPlainEventTests
         {
             RolloutOptions options = new(_subject.Name, target, wanted.Payload, new NodeCount(1))
             {
-                Expectation = new(1, IsShare: false),
+                Expectation = new(expectedCount, IsShare: false),
             };
             return new KeptRelease(1, Files: null, new SentRollout(options), entry);
         }));
@@ -98,6 +123,12 @@ public sealed class ReplacedPlainEventTests
                 run.Duration = TimeSpan.FromSeconds(20);
             }
         }
+    }
+
+    private sealed class FailingBatches : AgentObserver
+    {
+        public override void OnRunStarted(SimRun run) =>
+            run.Failure = KeptRunChecker.IsPlain(run) ? null : "exit status 1";
     }
 
     // The machine stops during its first run, and hears of no batch.
