@@ -115,9 +115,9 @@ internal sealed class SimAgent : IHandlerLinkHost
 
     public bool WasFrozenSince(Instant since) => _frozenUntil >= since;
 
-    /// <summary>Its members, each with its present <see cref="KeptTags"/>.</summary>
+    /// <summary>Its members with their <see cref="KeptTags"/>. One that is down shows its last ones.</summary>
     public List<MemberInfo> Members() => Host.Serf.MembersOfCluster(Now).ConvertAll(member =>
-        Cluster.Agents.FirstOrDefault(one => one.Host.Name == member.Name) is { } other
+        Cluster.LastAgentOf(member.Name) is { } other
             ? member with { Tags = Tags.From([.. member.Tags.Entries, .. other.KeptTags.Entries]) }
             : member);
 

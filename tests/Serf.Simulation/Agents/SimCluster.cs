@@ -46,6 +46,10 @@ internal sealed class SimCluster(SimWorld world)
     /// <summary>How often each kind of thing has happened.</summary>
     public SortedDictionary<string, int> Sights { get; init; } = new(StringComparer.Ordinal);
 
+    /// <returns>The agent that runs under this name, or else the last that has ended; null for none.</returns>
+    public SimAgent? LastAgentOf(ByteString name) => Machines.Select(static machine => machine.LastAgent)
+        .Where(agent => agent?.Host.Name == name).MaxBy(static agent => agent!.EndedAt);
+
     /// <summary>An encrypted network. It is calm until the scenario resumes its chaos.</summary>
     /// <param name="drawsFaults">The seed decides what the network does during the chaos.</param>
     /// <param name="logs">The log of all nodes is printed.</param>
