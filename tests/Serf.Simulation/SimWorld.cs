@@ -253,6 +253,11 @@ internal sealed class SimWorld
                 return "not passed: " + remaining;
             }
 
+            if (Now - begun > Options.ExamBound / 2)
+            {
+                Events.ExchangeUnrelayed();
+            }
+
             RunUntil(Now + _agreementInterval);
         }
 

@@ -33,6 +33,12 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
     /// <summary>The first node takes the second for alive, and that one runs.</summary>
     public required Func<object, object, bool> Knows { get; init; }
 
+    /// <summary>
+    /// The two stores of the last complaint of <see cref="Missing"/>, if most others have dropped the event's time, and
+    /// so cannot pass it on. Otherwise null.
+    /// </summary>
+    public (object Node, object Holder)? Unrelayed { get; private set; }
+
     private readonly Dictionary<int, (object Sender, Instant At)> _sent = [];
     private readonly Dictionary<object, NodeLog> _logs = new(ReferenceEqualityComparer.Instance);
 
@@ -182,6 +188,7 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
     /// <returns>An event that one store has, and owes to another one that lacks it; or null.</returns>
     public string? Missing(IReadOnlyList<(object Node, EventStore Store)> running, ExcuseTally used)
     {
+        Unrelayed = null;
         Dictionary<int, List<(object Holder, ulong Time)>> copies = [];
         foreach ((object holder, EventStore store) in running)
         {
@@ -203,6 +210,11 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
                 if (shared.Find(copy => copy.Time >= Math.Max(FloorOf(copy.Holder), FloorOf(node)))
                     is ({ } holder, ulong time))
                 {
+                    if (running.Count(one => time < FloorOf(one.Node)) > running.Count / 2)
+                    {
+                        Unrelayed = (node, holder);
+                    }
+
                     return $"{holder} has event {number} of time {time}, and {node} has not, "
                         + $"although they have met at time {since[holder]}";
                 }

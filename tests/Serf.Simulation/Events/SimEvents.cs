@@ -224,6 +224,20 @@ internal sealed class SimEvents
         return missing;
     }
 
+    /// <summary>
+    /// The examination has time for an event to spread from store to store. If most cannot take it, only a direct state
+    /// exchange brings it, and a node chooses each partner at random. So this starts that exchange.
+    /// </summary>
+    public void ExchangeUnrelayed()
+    {
+        if (_stored.Unrelayed is var (node, holder) && HostOf(node) is { } host && HostOf(holder) is { } source)
+        {
+            host.Enter(() => host.Serf.Swim.PushPull(source.Address, join: false, _world.Now));
+        }
+    }
+
+    private SimHost? HostOf(object store) => _world.Hosts.FirstOrDefault(one => one?.Store == store);
+
     private string? MissingEqual(List<(object Node, EventStore Store)> stores)
     {
         foreach ((object node, EventStore store) in _equalCount == 0 ? [] : stores)
@@ -286,8 +300,8 @@ internal sealed class SimEvents
 
     private bool Knows(object node, object other)
     {
-        SimHost? host = _world.Hosts.FirstOrDefault(one => one?.Store == node);
-        SimHost? known = _world.Hosts.FirstOrDefault(one => one?.Store == other);
+        SimHost? host = HostOf(node);
+        SimHost? known = HostOf(other);
         return host is not null && known is { IsPaused: false }
             && host.Serf.Members().Any(member =>
                 member.Name == known.Serf.Name && member.Status == MemberStatus.Alive);
