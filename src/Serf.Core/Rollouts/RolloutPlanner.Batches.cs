@@ -162,8 +162,12 @@ internal sealed partial class RolloutPlanner
         bool isBrief = _rule.CanSpare && (Rest.Count > batch.Count || _options.IsRollback) && !MayLoseAgent
             && batch.Exists(static one => BatchRule.IsOutOfService(one.Service));
         RecordSent(batch, send.Id, isBrief);
+
+        // An agent that is stopping may not know the batch's target, and then asks all members.
+        HashSet<string> names = [.. NamesOf(batch)];
+        bool TakeOfBatch(string node, EventReport report) => names.Contains(node) && Take(node, report);
         ReadStep follow =
-            new(send.Id, ReadPurpose.Batch, waits: true, Take) { TimeLimit = isBrief ? _followTime : null };
+            new(send.Id, ReadPurpose.Batch, waits: true, TakeOfBatch) { TimeLimit = isBrief ? _followTime : null };
         yield return follow;
 
         // The connection may end before the first report.

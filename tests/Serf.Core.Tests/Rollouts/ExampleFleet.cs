@@ -199,6 +199,10 @@ internal sealed class ExampleFleet
             {
                 _ = read.Take(name, report);
             }
+            else if (read.Purpose == ReadPurpose.Batch && node.Traits.Has("asked-always"))
+            {
+                _ = read.Take(name, new(RunState.NoHandler, []));
+            }
         }
     }
 
