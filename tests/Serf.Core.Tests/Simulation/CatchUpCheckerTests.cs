@@ -144,6 +144,22 @@ public sealed class CatchUpCheckerTests
         Assert.Equal("v1", _subject.TagOf(full.Agent!));
     }
 
+    [Fact]
+    public void A_server_catches_up_as_soon_as_its_disk_has_room_again()
+    {
+        Machine full = _cluster.Machines[2];
+        Await(Deploy(_subject, version: 1));
+        Instant end = _cluster.World.Now + TimeSpan.FromMinutes(8);
+        full.FillDisk(DiskParts.Store, (end - _cluster.World.Now).TotalSeconds);
+        Await(Deploy(_subject, version: 2, change: static options => options with { Expectation = new(2, IsShare: false) }));
+        _cluster.Run((end - _cluster.World.Now).TotalSeconds);
+        Assert.Equal("v1", _subject.TagOf(full.Agent!));
+
+        _cluster.Run(SlowRuns.Duration.TotalSeconds + 10);
+
+        Assert.Equal("v2", _subject.TagOf(full.Agent!));
+    }
+
     private KeptChecker CheckerOf(KeptSubject subject) => new(_cluster, subject, new KeptRunChecker(_cluster, subject));
 
     private void Await(KeptClient client) =>
