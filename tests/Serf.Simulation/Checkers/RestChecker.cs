@@ -130,7 +130,7 @@ internal static class RestChecker
         List<ulong> times = [];
         return (BinaryPrimitives.ReadUInt64LittleEndian(wanted) & ~allowed) != 0 ? "different intents"
             : !EventDelta.TryReadTimes(wanted[sizeof(ulong)..], times) ? "a damaged request"
-            : times.Exists(time => time >= from) ? "an event to ask for" : null;
+            : times.Exists(time => time >= from) ? $"an event of time {times.Find(time => time >= from)} to ask for" : null;
     }
 
     private static string? Told(ReadOnlySpan<byte> events, ulong from)

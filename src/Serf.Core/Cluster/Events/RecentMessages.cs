@@ -27,8 +27,8 @@ internal readonly record struct RecentMessage(ulong Hash, EventEntry Event = def
         : Event.Name.IsEmpty && Event.Payload is null ? EventBuffer.HashOverhead
         : Event.Name.Length + (Event.Payload?.Length ?? 0) + Limits.EventOverhead;
 
-    /// <summary>The identity of a whole event.</summary>
-    public EventId IdOf(ulong time) => EventId.Of(time, Event.Name.Span, Event.Payload);
+    /// <summary>What a whole event adds to the sum of its time. Peers would ask for a withheld one for ever.</summary>
+    public ulong SummandAt(ulong time) => IsWithheld ? 0 : EventId.Of(time, Event.Name.Span, Event.Payload).Mixed;
 }
 
 /// <summary>
@@ -144,7 +144,7 @@ internal sealed class RecentMessages(int timeCount)
     }
 
     /// <summary>A number that is equal on all nodes that have the same events of a time.</summary>
-    /// <returns>0 if there are none, or only their hashes.</returns>
+    /// <returns>0 if there are none that can be replayed.</returns>
     public ulong SumOf(ulong time)
     {
         if (time < WholeFrom || CountOf(time) == 0)
@@ -152,13 +152,13 @@ internal sealed class RecentMessages(int timeCount)
             return 0;
         }
 
-        ulong sum = FirstOf(time).IdOf(time).Mixed;
+        ulong sum = FirstOf(time).SummandAt(time);
         foreach (ref readonly RecentMessage other in OthersOf(time))
         {
-            sum += other.IdOf(time).Mixed;
+            sum += other.SummandAt(time);
         }
 
-        return ulong.Max(1, sum);
+        return sum;
     }
 
     /// <summary>Adds the events of a range of times, oldest first.</summary>

@@ -22,4 +22,19 @@ public sealed class EventBufferCopyTests
         Assert.Equal("plain", $"{Assert.Single(Assert.Single(replayed)!.Entries).Name}");
         Assert.Equal(EventVerdict.Duplicate, buffer.Offer(1, "copy"u8, "x"u8, 3, out _));
     }
+
+    [Fact]
+    public void A_copy_counts_in_no_sum_because_no_peer_could_get_it()
+    {
+        EventBuffer with = new(512, (1, 2));
+        EventBuffer without = new(512, (1, 2));
+        _ = with.Offer(1, "copy"u8, "x"u8, 3, out _, isCopy: true);
+        _ = with.Offer(2, "copy"u8, "y"u8, 3, out _, isCopy: true);
+        _ = with.Offer(2, "event"u8, "z"u8, 3, out _);
+        _ = without.Offer(2, "event"u8, "z"u8, 3, out _);
+
+        Assert.Equal(0UL, with.SumOf(1));
+        Assert.NotEqual(0UL, with.SumOf(2));
+        Assert.Equal(without.SumOf(2), with.SumOf(2));
+    }
 }
