@@ -91,7 +91,8 @@ internal sealed class SnapshotLog
         Coordinate = state.Coordinate;
         if (state.HasTornTail)
         {
-            _batch.WriteByte((byte)'\n');
+            // The rewrite may fail. A zero byte then keeps half a line from being read as a whole one.
+            _batch.Write(state.MustRewrite ? "\0\n"u8 : "\n"u8);
         }
 
         if (state.MustRewrite)

@@ -235,7 +235,7 @@ public sealed class SnapshotLogTests
         SnapshotLog log = file.Open(_told);
         RunToEnd(log, 1, 1, file);
 
-        Assert.Equal(isFolderLocked ? 0 : 1, file.Read().KnownPeers().Count);
+        Assert.Single(file.Read().KnownPeers());
         if (!isFolderLocked)
         {
             Assert.Equal("alive: web-1 10.0.0.1:1\nclock: 17\nevent-clock: 0\nquery-clock: 0\n", file.Text);
@@ -245,6 +245,16 @@ public sealed class SnapshotLogTests
         log.RecordUserEvent(5, _now);
         RunToEnd(log, 1, 1, file);
         Assert.Equal(5UL, file.Read().EventTime);
+    }
+
+    [Fact]
+    public void Half_a_time_is_not_believed_if_the_file_cannot_be_written_over()
+    {
+        MemorySnapshot file = new("event-clock: 125\nleave\nevent-clock: 1") { ReplaceFault = "no space left on device" };
+
+        RunToEnd(file.Open(_told, rejoinAfterLeave: true), 1, 1, file);
+
+        Assert.Equal(125UL, file.Read(rejoinAfterLeave: true).EventTime);
     }
 
     [Fact]
