@@ -230,7 +230,7 @@ internal sealed class SimEvents
     /// </summary>
     public void ExchangeUnrelayed()
     {
-        if (_stored.Unrelayed is var (node, holder) && HostOf(node) is { } host && HostOf(holder) is { } source)
+        if (_stored.Unrelayed is ({ } node, { } holder) && HostOf(node) is { } host && HostOf(holder) is { } source)
         {
             host.Enter(() => host.Serf.Swim.PushPull(source.Address, join: false, _world.Now));
         }
