@@ -132,19 +132,22 @@ internal sealed partial class RolloutPlanner
         }
     }
 
-    // A rollback sends no batch that is of no use.
-    private void SpareRest()
+    // The deploy that is being undone may reach a server that the rollback has left unchanged.
+    private void ReopenChanged()
     {
         foreach (ServerProgress server in _servers.At(ServerStage.Unchanged))
         {
-            // The deploy that is being undone has reached it after all.
             if (_survey.Records.ContainsKey(server.Name) && !_service.HasInstalled(server.Name))
             {
                 server.Stage = ServerStage.Waiting;
                 Outcome.Remove(server.Name);
             }
         }
+    }
 
+    // A rollback sends no batch that is of no use.
+    private void SpareRest()
+    {
         foreach (ServerProgress server in Rest.FindAll(one => _options.IsRollback && IsAlive(one.Member)))
         {
             if (server.Service == Service.HasVersion && _service.HasInstalled(server.Name)

@@ -337,6 +337,7 @@ internal sealed partial class RolloutPlanner
         NoteClaims();
         DropGone();
         AddJoined();
+        ReopenChanged();
         if (updates)
         {
             UpdateRest();
