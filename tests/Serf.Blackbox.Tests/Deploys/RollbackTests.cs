@@ -11,6 +11,18 @@ namespace Serf.Blackbox.Deploys;
 public sealed class RollbackTests : DeployCluster
 {
     [Fact]
+    public void The_retry_of_a_rollback_that_has_missed_its_goal_fails_too()
+    {
+        Machine web1 = Server("web1", Web);
+        Ship(web1, "v1");
+        Ship(web1, "v2");
+
+        AssertEnds(1, "Kept app v1", Anna(web1, "rollback", "-expect=2", "app"));
+        AssertEnds(1, "1 of 1 nodes have that version, expected 2", Anna(web1, "rollback", "-expect=2", "app"));
+        AssertEnds(0, "^app is already rolled back to v1", Anna(web1, "rollback", "-expect=1", "app"));
+    }
+
+    [Fact]
     public void A_failed_deploy_says_who_runs_what_and_is_undone_by_its_last_line_or_automatically()
     {
         Machine web1 = Server("web1", Web);

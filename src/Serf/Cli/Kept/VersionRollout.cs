@@ -42,8 +42,22 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
     /// <param name="name">Of the version; null to undo the last deploy.</param>
     /// <param name="key">Null if nothing is signed.</param>
     /// <returns>The exit code.</returns>
-    public int RollBack(KeptRollout kept, string? name, SigningKey? key) =>
-        kept.ToRollBack(name, key, Next) is { } version ? Run(kept, version) : kept.ReportStranded(kept.Status, Next);
+    public int RollBack(KeptRollout kept, string? name, SigningKey? key)
+    {
+        if (kept.ToRollBack(name, key, Next) is { } version)
+        {
+            return Run(kept, version);
+        }
+
+        int exitCode = kept.ReportStranded(kept.Status, Next);
+        if (RollbackShortfall.Of(kept.Status!, ExpectFlag.Parse(flags.Expect)) is not { } shortfall)
+        {
+            return exitCode;
+        }
+
+        context.Error.Write($"Error: {shortfall}. See 'serf kept'\n");
+        return 1;
+    }
 
     /// <param name="version">Its batch and pause are the defaults of the flags.</param>
     /// <param name="upload">Null if the nodes have the files already, or there are none.</param>
