@@ -8,14 +8,13 @@ namespace Serf.Rollouts.Verdicts;
 internal static class RollbackShortfall
 {
     /// <param name="status">Of a name that is rolled back already.</param>
-    /// <param name="goal">Null without <c>-expect</c>.</param>
     /// <returns>Null, or why the rollback is not complete.</returns>
-    public static string? Of(KeptStatus status, Expectation? goal)
+    public static string? Of(KeptStatus status, Expectation goal)
     {
         List<KeptNode> counted = status.Nodes.FindAll(node => Counts(node, goal));
         int count = counted.FindAll(node => HasVersion(node, status.Versions[0].Label)).Count;
-        int needed = (goal ?? Expectation.All).NeededOf(counted.Count);
-        if (count >= needed || (goal is null && counted.Count == 0))
+        int needed = goal.NeededOf(counted.Count);
+        if (count >= needed)
         {
             return null;
         }
@@ -23,17 +22,11 @@ internal static class RollbackShortfall
         return $"{count} of {counted.Count} nodes have that version, expected {needed}";
     }
 
-    private static bool Counts(KeptNode node, Expectation? goal)
+    private static bool Counts(KeptNode node, Expectation goal)
     {
-        // The others may be new, or on their way back, and get the version by themselves.
-        if (goal is null)
-        {
-            return node.State is KeptNode.Current or KeptNode.Failed;
-        }
-
         if (node.State == KeptNode.Down)
         {
-            return !goal.Value.IsOfLiving;
+            return !goal.IsOfLiving;
         }
 
         return node.State is not (KeptNode.Stranded or KeptNode.NoHandler);

@@ -50,7 +50,8 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
         }
 
         int exitCode = kept.ReportStranded(kept.Status, Next);
-        if (RollbackShortfall.Of(kept.Status!, ExpectFlag.Parse(flags.Expect)) is not { } shortfall)
+        if (ExpectFlag.Parse(flags.Expect) is not { } goal
+            || RollbackShortfall.Of(kept.Status!, goal) is not { } shortfall)
         {
             return exitCode;
         }
