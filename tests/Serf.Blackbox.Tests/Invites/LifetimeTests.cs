@@ -57,11 +57,14 @@ public sealed class LifetimeTests : InviteTest
     public void A_start_from_a_terminal_ends_a_retirement_and_keeps_the_server_drained()
     {
         Require.Tool("script");
+        Require.Tool("setpriv");
         (Machine web1, Machine web2) = Pair();
         web1.Run("tags", "-set", "drain=yes");
         Retire(web1);
 
-        web1.Start("sh", "-c", "exec script -qfec \"exec $*\" /dev/null", "sh").AwaitAlive(2);
+        // Without setpriv, the agent would outlive script: it takes the hangup for a reload.
+        const string InTerminal = "exec script -qfec \"exec setpriv --pdeathsig=KILL $*\" /dev/null";
+        web1.Start("sh", "-c", InTerminal, "sh").AwaitAlive(2);
 
         web2.AwaitAlive(2);
         Assert.StartsWith("web1 ", web2.Run("members", "-status=alive", "-tag=drain=yes"), StringComparison.Ordinal);
