@@ -23,6 +23,20 @@ public sealed class RollbackTests : DeployCluster
     }
 
     [Fact]
+    public void The_retry_of_a_rollback_takes_a_percentage_of_the_live_servers_too()
+    {
+        Machine web1 = Server("web1", Web);
+        Machine web2 = Server("web2", Web);
+        Ship(web1, "v1");
+        Ship(web1, "v2");
+        ShutDown(web2, web1);
+
+        AssertEnds(0, "Kept app v1", Anna(web1, "rollback", "-expect=100%", "app"));
+        AssertEnds(0, "^app is already rolled back to v1", Anna(web1, "rollback", "-expect=100%", "app"));
+        AssertEnds(1, "1 of 2 nodes have that version, expected 2", Anna(web1, "rollback", "-expect=2", "app"));
+    }
+
+    [Fact]
     public void A_failed_deploy_says_who_runs_what_and_is_undone_by_its_last_line_or_automatically()
     {
         Machine web1 = Server("web1", Web);

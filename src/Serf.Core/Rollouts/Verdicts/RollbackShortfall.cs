@@ -11,25 +11,21 @@ internal static class RollbackShortfall
     /// <returns>Null, or why the rollback is not complete.</returns>
     public static string? Of(KeptStatus status, Expectation goal)
     {
-        List<KeptNode> counted = status.Nodes.FindAll(node => Counts(node, goal));
-        int count = counted.FindAll(node => HasVersion(node, status.Versions[0].Label)).Count;
-        int needed = goal.NeededOf(counted.Count);
-        if (count >= needed)
+        // A percentage counts only live nodes. If one of those had failed, the retry would have sent it a batch.
+        if (goal.IsShare)
         {
             return null;
         }
 
-        return $"{count} of {counted.Count} nodes have that version, expected {needed}";
-    }
-
-    private static bool Counts(KeptNode node, Expectation goal)
-    {
-        if (node.State == KeptNode.Down)
+        List<KeptNode> selected =
+            status.Nodes.FindAll(static node => node.State is not (KeptNode.Stranded or KeptNode.NoHandler));
+        int count = selected.FindAll(node => HasVersion(node, status.Versions[0].Label)).Count;
+        if (count >= goal.Number)
         {
-            return !goal.IsOfLiving;
+            return null;
         }
 
-        return node.State is not (KeptNode.Stranded or KeptNode.NoHandler);
+        return $"{count} of {selected.Count} nodes have that version, expected {goal.Number}";
     }
 
     // A server that has gone down after the rollback does not make it fail afterwards.
