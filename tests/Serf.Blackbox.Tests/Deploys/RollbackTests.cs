@@ -20,6 +20,7 @@ public sealed class RollbackTests : DeployCluster
         AssertEnds(1, "Kept app v1", Anna(web1, "rollback", "-expect=2", "app"));
         AssertEnds(1, "1 of 1 nodes have that version, expected 2", Anna(web1, "rollback", "-expect=2", "app"));
         AssertEnds(0, "^app is already rolled back to v1", Anna(web1, "rollback", "-expect=1", "app"));
+        AssertEnds(0, "^app is already rolled back to v1", Anna(web1, "rollback", "-dry-run", "-expect=2", "app"));
     }
 
     [Fact]

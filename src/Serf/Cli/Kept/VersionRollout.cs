@@ -50,7 +50,8 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
         }
 
         int exitCode = kept.ReportStranded(kept.Status, Next);
-        if (ExpectFlag.Parse(flags.Expect) is not { } goal
+        if (flags.IsDryRun.Value
+            || ExpectFlag.Parse(flags.Expect) is not { } goal
             || RollbackShortfall.Of(kept.Status!, goal) is not { } shortfall)
         {
             return exitCode;
