@@ -143,7 +143,7 @@ internal sealed class AgentProcess : IDisposable
     public async Task JoinAsync(string address)
     {
         (int code, string output) = await RunAsync("join", address);
-        for (int attempt = 1; attempt < 10 && output.Contains("i/o timeout", StringComparison.Ordinal); attempt++)
+        for (int attempt = 1; code != 0 && Contract.ClusterFixture.MayRepeatJoin(output, attempt); attempt++)
         {
             (code, output) = await RunAsync("join", address);
         }

@@ -61,9 +61,13 @@ public abstract class ClusterFixture : IAsyncDisposable
     }
 
     /// <summary>A join ends with EOF if the other side has timed out first.</summary>
-    public static bool MayRepeatJoin(ClusterException exception, int attempt) => attempt < 10
-        && (exception.Message.Contains("i/o timeout", StringComparison.Ordinal)
-            || exception.Message.Contains(": EOF", StringComparison.Ordinal));
+    public static bool MayRepeatJoin(string error, int attempt) => attempt < 10
+        && (error.Contains("i/o timeout", StringComparison.Ordinal)
+            || error.Contains(": EOF", StringComparison.Ordinal));
+
+    /// <inheritdoc cref="MayRepeatJoin(string, int)"/>
+    public static bool MayRepeatJoin(ClusterException exception, int attempt) =>
+        MayRepeatJoin(exception.Message, attempt);
 
     /// <summary>Repeats a join, because code that is still being compiled can miss the local profile's one second.</summary>
     public async Task<int> JoinAsync(ISerfCluster member, params string[] addresses)
