@@ -130,16 +130,19 @@ artifacts/compat/%/.library: artifacts/compat/%/.built
 artifacts/releases/%:
 	@sh build/release.sh $(COMMIT_$*) $* $@
 
+# Not `dotnet test`, for the reason in endure.sh.
+run_report = dotnet run --project tests/Serf.Blackbox.Tests -- -noLogo -noAutoReporters -class '*.$(1)'
+
 partition: prerequisites-test prerequisites-partition out/serf ## partition six-node clusters and time their recovery: CUT=120 ROUNDS=3 REAP=30
 	@rm -f artifacts/partition.md
 	SERF_BINARY="$(CURDIR)/out/serf" SERF_REPORT="$(CURDIR)/artifacts/partition.md" SERF_CUT="$(CUT)" \
-	  SERF_ROUNDS="$(ROUNDS)" SERF_REAP="$(REAP)" dotnet test tests/Serf.Blackbox.Tests --nologo --filter PartitionReport
+	  SERF_ROUNDS="$(ROUNDS)" SERF_REAP="$(REAP)" $(call run_report,PartitionReport)
 	@cat artifacts/partition.md
 
 soak: prerequisites-test out/serf ## run ten agents under load and check for leaks and lost events: MINUTES=30 SEED=1
 	@rm -f artifacts/soak.md
 	status=0; SERF_BINARY="$(CURDIR)/out/serf" SERF_REPORT="$(CURDIR)/artifacts/soak.md" SERF_MINUTES="$(MINUTES)" \
-	  SERF_SEED="$(SEED)" dotnet test tests/Serf.Blackbox.Tests --nologo --filter SoakReport || status=1; \
+	  SERF_SEED="$(SEED)" $(call run_report,SoakReport) || status=1; \
 	  cat artifacts/soak.md; exit $$status
 
 endure: NODES := 5
