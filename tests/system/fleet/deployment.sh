@@ -52,6 +52,8 @@ add_cron() {
         apt-get install -y -qq --no-install-recommends --download-only cron' >&2
     check 'cron runs' 'cd /var/cache/apt/archives && dpkg -i cron-daemon-common*.deb && dpkg -i *.deb &&
         : >/etc/apt/sources.list && systemctl is-active cron'
+    # cron compares the time of /etc/cron.d in whole seconds, so it would miss a file added in the second of its start.
+    sleep 1
 }
 
 # await_cron WHAT COMMANDS: as `await`, for the result of a job that starts once a minute.
