@@ -17,8 +17,10 @@ if ! mkdir -p "$home/.ssh"; then
     exit 1
 fi
 echo "$HOST_KEY" | tr -d '\r' >> "$home/.ssh/known_hosts"
-eval "$(ssh-agent -s)"
-trap 'ssh-agent -k > /dev/null' EXIT
+# From OpenSSH 10.1, the socket would be under HOME, which may be read-only, or too long for a socket's path.
+sockets=$(mktemp -d /tmp/ssh-XXXXXXXXXX)
+eval "$(ssh-agent -s -a "$sockets/agent")"
+trap 'ssh-agent -k > /dev/null; rm -rf "$sockets"' EXIT
 trap 'exit 1' HUP INT TERM
 echo "$DEPLOY_KEY" | tr -d '\r' | ssh-add -
 SERF_RPC_ADDR=$CI_ADDR sh "$here/release.sh" "$@"
