@@ -33,6 +33,9 @@ spec:
         - name: copy-serf
           image: registry.example.com/serf:1
           command: [cp, /usr/bin/serf, /opt/serf/]
+          # A ResourceQuota rejects the pod unless every container has requests.
+          resources:
+            requests: {cpu: 10m, memory: 16Mi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -159,6 +162,8 @@ spec:
           readinessProbe:
             tcpSocket: {port: http}
             periodSeconds: 2
+          resources:
+            requests: {cpu: 10m, memory: 16Mi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -205,6 +205,17 @@ def manifests() -> None:
         apply = [*kubectl, "apply", "--validate=strict", "-f"]
         print("  " + run(*apply, MANIFESTS).replace("\n", ", "))
 
+        # No controller runs here to fill in the status, which is what the server judges pods by.
+        quota = {"requests.cpu": "1", "requests.memory": "1Gi"}
+        run(*apply, "-", text=yaml.safe_dump(
+            {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "team"}, "spec": {"hard": quota}}))
+        run(*kubectl, "patch", "resourcequota/team", "--subresource=status", "--type=merge", "--patch",
+            yaml.safe_dump({"status": {"hard": quota, "used": dict.fromkeys(quota, "0")}}))
+        pod = pod_of("Deployment", "unbounded")
+        del pod["spec"]["containers"][0]["resources"]
+        wait_for("the quota refuses a pod without requests",
+                 lambda: "failed quota" in attempt(*apply, "-", "--dry-run=server", text=yaml.safe_dump(pod)).stderr)
+
         # The level is enforced only for pods, and no controller runs here to create them.
         for kind in ("StatefulSet", "Deployment"):
             run(*apply, "-", text=yaml.safe_dump(pod_of(kind, kind.lower())))
