@@ -41,6 +41,9 @@ for example in serf.json serf-alerts.yml prometheus.yml Dockerfile compose.yaml 
     put 644 dist/$example usr/share/doc/$name/examples/$example
 done
 put 644 "$from/texts/LICENSES" usr/share/doc/$name/copyright
+# Debian's policy wants a reference to the copy of this license that every system has.
+sed -i '/^ *TERMS AND CONDITIONS FOR USE, REPRODUCTION, AND DISTRIBUTION$/,/^ *END OF TERMS AND CONDITIONS$/c\
+   The terms and conditions are in /usr/share/common-licenses/Apache-2.0.' "$doc/copyright"
 put 644 dist/debian/lintian-overrides usr/share/lintian/overrides/$name
 # Keep the source layout, so that links between the pages work.
 put 644 README.md usr/share/doc/$name/README.md
