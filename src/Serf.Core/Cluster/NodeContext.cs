@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Members;
+using Serf.Cluster.Signing;
 using Serf.Cluster.Snapshot;
 using Serf.Cluster.Store.Format;
 using Serf.Primitives;
@@ -45,6 +46,7 @@ internal sealed class NodeContext
         Metrics = swimEffects.Metrics;
         ThrottledLog = new ThrottledLog(Log, "serf");
         ForcedLeaves = new ForcedLeaves(this);
+        MemberSigners = new MemberSigners(effects);
         _random = new Prng(seed);
         Swim = new SwimNode(swimOptions, swimEffects, swimObserver, _random.NextUInt64());
     }
@@ -63,6 +65,8 @@ internal sealed class NodeContext
     public ThrottledLog ThrottledLog { get; }
 
     public ForcedLeaves ForcedLeaves { get; }
+
+    public MemberSigners MemberSigners { get; }
 
     public ref Prng Random => ref _random;
 

@@ -12,10 +12,14 @@ namespace Serf.Cluster;
 // What a sender can know about the signers of the members (docs/protocol/signatures.md#what-senders-know).
 internal sealed partial class SerfNode
 {
-    private Signers OwnSigners => _node.Effects.Gate?.Signers ?? Signers.None;
+    private Signers OwnSigners => _node.MemberSigners.Own;
 
     /// <summary>Tells the members of the gate's present signers. The host may call this before the start.</summary>
-    public void AnnounceSigners(Instant now) => _operations.Tags.SetSigners(OwnSigners.Summary, now);
+    public void AnnounceSigners(Instant now)
+    {
+        _node.MemberSigners.RememberOwn();
+        _operations.Tags.SetSigners(OwnSigners.Summary, now);
+    }
 
     /// <summary>The entries of the members whose signers may cover more names than this node's.</summary>
     public SortedSet<string> SignedNamesOfMembers(Instant now)
@@ -58,7 +62,7 @@ internal sealed partial class SerfNode
         foreach ((ByteString member, SignerSummary signers) in Recipients(target, countsThisNode, now))
         {
             // Not every member's clock is known, so any other member's may stand for it, but never this node's.
-            string? reason = OwnSigners.IsProtectedOn(signers, name)
+            string? reason = _node.MemberSigners.IsProtectedOn(signers, name)
                 ? RefusalBy(signers, name, signature, member == Name ? [_node.WallTime] : Health.OtherClocks(now))
                 : null;
             if (reason is not null)
@@ -90,7 +94,7 @@ internal sealed partial class SerfNode
         int count = 0;
         foreach ((ByteString member, SignerSummary signers) in Recipients(target, countsThisNode: true, now))
         {
-            bool isProtected = OwnSigners.IsProtectedOn(signers, name);
+            bool isProtected = _node.MemberSigners.IsProtectedOn(signers, name);
             if (!isProtected && lifetime == 0)
             {
                 continue;
@@ -123,7 +127,7 @@ internal sealed partial class SerfNode
     private string? RefusalBy(SignerSummary signers, ByteString name, Signature? signature, IEnumerable<long> clocks) =>
         signature is null
             ? FailureText.Unsigned
-            : OwnSigners.KnownOf(signers)?.RejectionOfKey(name, signature) ?? WrongClock.Of(signature, clocks);
+            : _node.MemberSigners.Of(signers)?.RejectionOfKey(name, signature) ?? WrongClock.Of(signature, clocks);
 
     private bool MayRun(ByteString member, ByteString name) =>
         _workQueue.IsWorker(member, name) || _workQueue.MayHandle(member, name);

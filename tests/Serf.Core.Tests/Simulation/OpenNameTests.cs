@@ -118,6 +118,102 @@ public sealed class OpenNameTests
         Assert.Equal(1, _jobs.SuccessCountOf(job));
     }
 
+    [Theory]
+    [InlineData(14)]
+    [InlineData(900)]
+    public void The_check_follows_each_change_of_more_open_names_than_a_tag_holds(int count)
+    {
+        OpenOnWorkers(ManyNames(count));
+        Assert.Equal(FailureText.Unsigned, Refusal("mail"));
+
+        Open("mail");
+        Assert.Null(Refusal("mail"));
+        Assert.EndsWith(FailureText.Unsigned, Warning("mail"), StringComparison.Ordinal);
+        List<UserEvent> sent = [.. Enumerable.Range(0, 20).Select(_ => _jobs.SendUnsigned(_sidecar, SignedJobs.Queue))];
+        _cluster.Run(20);
+        Assert.All(sent, job => Assert.Equal(1, _jobs.SuccessCountOf(job)));
+
+        _worker.OpenNames.Remove("mail");
+        Open("other");
+        Assert.Equal(FailureText.Unsigned, Refusal("mail"));
+    }
+
+    [Fact]
+    public void A_restarted_sender_learns_many_open_names_again()
+    {
+        OpenOnWorkers(ManyNames(300));
+
+        _cluster.Restart(_sidecar.Agent!, isOrderly: false, downSeconds: 1);
+        _cluster.Run(10);
+
+        Assert.Equal(FailureText.Unsigned, Refusal("mail"));
+    }
+
+    [Fact]
+    public void Past_the_limit_an_open_name_is_still_not_refused()
+    {
+        OpenOnWorkers([.. ManyNames(3000), "mail"]);
+
+        Assert.True(_worker.Agent!.Gate.Signers.IsTooLargeToTell);
+        Assert.Null(Refusal("mail"));
+    }
+
+    [Theory]
+    [InlineData(86400)]
+    [InlineData(3600)]
+    public void A_job_whose_signature_has_expired_can_be_retried_once_its_name_is_open(int seconds)
+    {
+        _worker.Retries = _worker.Retries with { Count = 0 };
+        _worker.Agent!.Reload();
+        _jobs.IsBroken = true;
+        UserEvent job = _jobs.Send(_worker, TimeSpan.FromSeconds(seconds));
+        _cluster.RunUntil(() => SignedJobs.Find(_worker, job)?.State.Phase == JobPhase.Failed ? null : "it has not failed");
+        _jobs.IsBroken = false;
+        _jobs.PassDays(2);
+        OpenOnWorkers(["mail"]);
+
+        Assert.Null(RetryUnsigned());
+        _cluster.Run(20);
+
+        Assert.Equal(1, _jobs.SuccessCountOf(job));
+    }
+
+    [Fact]
+    public void The_refusal_of_a_retry_names_the_opening()
+    {
+        _jobs.SendUnsigned(_sidecar, SignedJobs.Queue);
+        _cluster.Run(5);
+        JobInfo failed = Assert.Single(_worker.Agent!.Host.Serf.Jobs.List(SignedJobs.Queue, JobPhase.Failed, 2));
+
+        Assert.Contains("-allow-unsigned=NAME", _jobs.Retry(_worker, failed.Event), StringComparison.Ordinal);
+    }
+
+    private static List<string> ManyNames(int count) =>
+        [.. Enumerable.Range(0, count).Select(static number => $"send-welcome-mail-{number}")];
+
+    private void OpenOnWorkers(List<string> names)
+    {
+        foreach (Machine machine in _cluster.Machines.FindAll(machine => machine != _sidecar))
+        {
+            machine.OpenNames.AddRange(names);
+            machine.Agent!.Reload();
+        }
+
+        _cluster.Run(5);
+    }
+
+    private string? RetryUnsigned()
+    {
+        SimAgent agent = _worker.Agent!;
+        JobInfo failed = Assert.Single(agent.Host.Serf.Jobs.List(SignedJobs.Queue, JobPhase.Failed, 2));
+        string? refusal = "the agent does not answer";
+        agent.Enter(node => refusal = node.Jobs.Retry(failed.Event.Id, new(1, null), agent.Now));
+        return refusal;
+    }
+
+    private string? Warning(string name) =>
+        _sidecar.Agent!.Host.Serf.RefusalBySome(ByteString.FromText(name), target: null, _sidecar.Agent.Now);
+
     private void Open(params string[] names)
     {
         _worker.OpenNames.AddRange(names);

@@ -98,6 +98,9 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>It knows open names, and warns a sender whose event some nodes may refuse.</summary>
     public bool KnowsOpenNames => IsAtLeast(23);
 
+    /// <summary>It answers a hello that asks for the table of its signers.</summary>
+    public bool TellsSigners => IsAtLeast(24);
+
     /// <summary>It waits for the result of a job whose worker has left at the job's request.</summary>
     public bool AwaitsLeavingJobs => IsAtLeast(23);
 

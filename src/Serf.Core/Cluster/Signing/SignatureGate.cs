@@ -168,8 +168,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     {
         if (_signers.Of(job.Name) is not { } signers)
         {
-            // The name may have been opened since the job was refused.
-            return job.Admission is { Signer: null } ? WithoutAdmission(job) : job;
+            return AdmitOpenJob(job, retry, wallTime);
         }
 
         // The key may have been added since the refusal, or the clock may have caught up.
@@ -304,6 +303,25 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
 
     /// <inheritdoc cref="ISignatureFile.Save"/>
     public string? Save() => file?.Save();
+
+    // The name may have been opened since the job was checked.
+    private static UserEvent AdmitOpenJob(UserEvent job, RetryRequest retry, long wallTime)
+    {
+        // Nothing speaks against the signature, so the handler still learns the signer.
+        if (RejectionOf(job.Admission, signers: null, wallTime) is null)
+        {
+            return job;
+        }
+
+        // Anybody could send this job now, so whoever retries it needs no valid signature either.
+        if (retry.Number != 0 || job.Admission is { Signer: null })
+        {
+            return WithoutAdmission(job);
+        }
+
+        // Nobody has asked to run a replay, or a job past the time that its signer has allowed.
+        return job;
+    }
 
     private static UserEvent WithoutAdmission(UserEvent job)
     {

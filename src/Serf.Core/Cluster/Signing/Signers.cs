@@ -113,6 +113,7 @@ internal sealed class Signers
         string? hints = KeyHints.Write(parsed);
         bool hasWidest = hints is null ? CoversAll : HasWidest;
         Summary = IsEmpty ? default : new((uint)XxHash3.HashToUInt64(table.Written), hasWidest, hints);
+        Table = SignerTable.Of(Summary.Digest, parsed);
     }
 
     private Signers()
@@ -141,7 +142,12 @@ internal sealed class Signers
 
     public SignerSummary Summary { get; }
 
-    /// <summary>What another node has announced in its <see cref="KeyHints"/>.</summary>
+    public SignerTable Table { get; }
+
+    /// <summary>Neither a tag nor the <see cref="Table"/> can tell members the entries.</summary>
+    public bool IsTooLargeToTell => !IsEmpty && Table.Entries.IsEmpty;
+
+    /// <summary>What another node has announced in its <see cref="KeyHints"/> or its table.</summary>
     public static Signers OfMember(List<KeyValuePair<string, List<Signer>?>> entries)
     {
         Signers signers = new();
@@ -192,10 +198,6 @@ internal sealed class Signers
 
         return read.Signers;
     }
-
-    /// <summary>Whether a node with these signers knows that a member needs a signature for the name.</summary>
-    public bool IsProtectedOn(SignerSummary member, ByteString name) =>
-        KnownOf(member) is { } signers ? signers.Of(name) is not null : member.HasWidest;
 
     /// <returns>The entry that opens the name; null if it is protected, or has no entry.</returns>
     public string? EntryThatOpens(ByteString name) =>

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.History;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
@@ -103,6 +104,12 @@ internal enum HelloTraits
 
     /// <summary>The hello has <see cref="JobHello.Waiting"/>.</summary>
     HasWaiting = 2048,
+
+    /// <summary>The node asks for the receiver's signers, which its tag does not tell.</summary>
+    WantsSigners = 4096,
+
+    /// <summary>The hello has <see cref="JobHello.Signers"/>.</summary>
+    HasSigners = 8192,
 }
 
 /// <summary>A queue for which a node has a <c>one:</c> handler.</summary>
@@ -148,6 +155,9 @@ internal sealed record JobHello(
     /// <summary>The node's events that wait for a first worker. Only to release 1.22 and later.</summary>
     public WaitingSummary Waiting { get; init; }
 
+    /// <summary>Only to a member that has asked for it.</summary>
+    public SignerTable Signers { get; init; }
+
     public ulong Stamp => Session + Version;
 
     internal override SerfMessageType Type => SerfMessageType.JobHello;
@@ -177,6 +187,11 @@ internal sealed record JobHello(
         if (hello.Has(HelloTraits.HasWaiting))
         {
             hello = hello with { Waiting = new WaitingSummary(parts.Number(), parts.Number()) };
+        }
+
+        if (hello.Has(HelloTraits.HasSigners))
+        {
+            hello = hello with { Signers = SignerTable.Read(ref parts) };
         }
 
         for (ulong count = parts.Number(JobNameCountMax); count > 0; count--)
@@ -220,6 +235,11 @@ internal sealed record JobHello(
         {
             Varint.Write(Waiting.Count, output);
             Varint.Write(Waiting.FirstTime, output);
+        }
+
+        if (Has(HelloTraits.HasSigners))
+        {
+            Signers.Write(output);
         }
 
         Varint.Write((ulong)Handled.Count, output);

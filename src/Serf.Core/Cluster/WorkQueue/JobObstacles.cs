@@ -14,9 +14,13 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
     /// <summary>Clients recognise such a job by this beginning of its reason.</summary>
     public const string NeedsRenewal = "its signature has expired, and a signed retry renews it";
 
+    /// <summary>The way to run a failed job whatever its signature is. It follows other advice.</summary>
+    public const string OpenAndRetry =
+        "Or open its name with 'serf init -allow-unsigned=NAME' on each server, and retry it";
+
     private const string SendAgain = "send it again, or cancel it";
 
-    private Signers OwnSigners => node.Effects.Gate?.Signers ?? Signers.None;
+    private Signers OwnSigners => node.MemberSigners.Own;
 
     /// <summary>The job needs a signature, and its time is over by this node's clock.</summary>
     public bool HasExpiredSignature(Job job) => ValidityOf(job).Until < node.WallTime && NeedsSignature(job);
@@ -50,9 +54,14 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
     /// <returns>Null unless this node knows that the job would not run.</returns>
     public string? OfRetry(Job job, RetryRequest retry)
     {
-        if (job.ExpiresAt < node.WallTime || (HasExpiredSignature(job) && !SignatureLimit.IsRenewable(job.Event)))
+        if (job.ExpiresAt < node.WallTime)
         {
             return $"job {job.Id} has expired: {SendAgain}";
+        }
+
+        if (HasExpiredSignature(job) && !SignatureLimit.IsRenewable(job.Event))
+        {
+            return $"job {job.Id} has expired: {SendAgain}. {OpenAndRetry}";
         }
 
         if (retry.Signature?.SignedAt <= job.State.Retry.Signature?.SignedAt)
@@ -93,7 +102,7 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
     }
 
     private static string CannotRun(Job job, string reason) =>
-        FailureText.Refusal($"job {job.Id} cannot run, because {reason}: {SendAgain}");
+        FailureText.Refusal($"job {job.Id} cannot run, because {reason}: {SendAgain}. {OpenAndRetry}");
 
     private static Validity ValidityOf(Job job) => Validity.OfJob(job.Event, job.State.Retry.Signature);
 
@@ -109,7 +118,7 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
             return FailureText.Refusal(FailureText.UnsignedRetry);
         }
 
-        Signers? signers = OwnSigners.KnownOf(worker.Signers);
+        Signers? signers = node.MemberSigners.Of(worker.Signers);
         if ((signers?.RejectionOfKey(job.Queue.Name, retry) ?? WrongClock.Of(retry, [node.WallTime])) is { } ofRetry)
         {
             return FailureText.Refusal(ofRetry);
@@ -143,7 +152,7 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
     }
 
     private bool NeedsSignature(ClusterMember worker, Job job) =>
-        OwnSigners.IsProtectedOn(worker.Signers, job.Queue.Name);
+        node.MemberSigners.IsProtectedOn(worker.Signers, job.Queue.Name);
 
     private bool IsWorker(Job job) =>
         job.Queue.HasOwnHandler && job.Target?.Selects(node.Name, node.Tags) != false;

@@ -8,7 +8,7 @@ namespace Serf.Cluster.WorkQueue;
 /// </summary>
 internal sealed class UnsignedJobs(NodeContext node, QueuePeers peers)
 {
-    private Signers OwnSigners => node.Effects.Gate?.Signers ?? Signers.None;
+    private Signers OwnSigners => node.MemberSigners.Own;
 
     public bool IsKeptFrom(QueuePeer worker, Job job)
     {
@@ -32,7 +32,7 @@ internal sealed class UnsignedJobs(NodeContext node, QueuePeers peers)
                 return false;
             }
 
-            Signers? signers = other == peers.Self ? OwnSigners : OwnSigners.KnownOf(other.Member.Signers);
+            Signers? signers = other == peers.Self ? OwnSigners : node.MemberSigners.Of(other.Member.Signers);
             isOpened |= signers?.EntryThatOpens(job.Queue.Name) is not null;
         }
 
@@ -41,5 +41,5 @@ internal sealed class UnsignedJobs(NodeContext node, QueuePeers peers)
 
     private bool Refuses(QueuePeer worker, Job job) => worker == peers.Self
         ? OwnSigners.Of(job.Queue.Name) is not null
-        : OwnSigners.IsProtectedOn(worker.Member.Signers, job.Queue.Name);
+        : node.MemberSigners.IsProtectedOn(worker.Member.Signers, job.Queue.Name);
 }

@@ -327,8 +327,12 @@ internal sealed class WorkerRegistry(
         }
 
         peer.StoppedAt = hello.Has(HelloTraits.Stopped) ? Instant.Min(peer.StoppedAt, now) : Instant.Never;
-        peer.Hello = hello;
-        peer.Greeting = peer.Greeting with { IsConfirmed = hello.Seen == _session + _version };
+        peer.Hello = hello with { Signers = default };
+        Node.MemberSigners.Learn(hello.Signers);
+
+        // A member does not answer a reply, so only a further greeting would bring its signers.
+        bool owesSigners = WantsSignersOf(peer) && !hello.Has(HelloTraits.HasSigners);
+        peer.Greeting = peer.Greeting with { IsConfirmed = hello.Seen == _session + _version && !owesSigners };
         if (!hello.Has(HelloTraits.Reply))
         {
             Send(peer, HelloTraits.Reply, now);
@@ -368,6 +372,16 @@ internal sealed class WorkerRegistry(
             further |= HelloTraits.HasWaiting;
         }
 
+        if (WantsSignersOf(peer))
+        {
+            further |= HelloTraits.WantsSigners;
+        }
+
+        if (peer.Hello?.Has(HelloTraits.WantsSigners) == true)
+        {
+            further |= HelloTraits.HasSigners;
+        }
+
         return new JobHello(
             _session, _version, peer.Hello?.Stamp ?? 0, Traits | further, table.Sum, UnhandledSum: 0,
             _handled, OwnQueues(peer == peers.Self || peer.Member.Release.KnowsSilentClients, now))
@@ -379,6 +393,7 @@ internal sealed class WorkerRegistry(
                 .ConvertAll(static queue => (queue.Name, queue.Withdrawn!)),
             HandledFrom = handledFrom,
             Waiting = waiting,
+            Signers = Node.MemberSigners.Own.Table,
         };
     }
 
@@ -440,6 +455,9 @@ internal sealed class WorkerRegistry(
         peer.Greeting = new HelloState(false, attempt + 1, repeatAt);
         Send(peer, HelloTraits.None, now, attempt);
     }
+
+    private bool WantsSignersOf(QueuePeer peer) =>
+        peer.Member.Release.TellsSigners && Node.MemberSigners.LacksTableOf(peer.Member.Signers);
 
     private bool MayBeWorker(QueuePeer peer, ByteString name)
     {

@@ -111,7 +111,9 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
         job.Reason.ToString().StartsWith(JobObstacles.NeedsRenewal, StringComparison.Ordinal);
 
     private static RpcClientException Rejection(string error) => new(
-        RpcErrors.KindOf(error) == RpcErrorKind.UnsignedRetry ? error + "; use -sign" : error);
+        RpcErrors.KindOf(error) == RpcErrorKind.UnsignedRetry
+            ? $"{error}; use -sign. {JobObstacles.OpenAndRetry}"
+            : error);
 
     private static string RunsOf(QueueChange change) =>
         change.Running.Length > 0

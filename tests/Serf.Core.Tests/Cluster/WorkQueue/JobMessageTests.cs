@@ -57,6 +57,9 @@ public sealed class JobMessageTests
         (
             new JobHello(1, 2, 3, HelloTraits.HasWaiting, 4, 5, [], []) { Room = 6, Waiting = new(7, 8) },
             "d4" + From + "010203" + "8010" + "0400000000000000" + "0500000000000000" + "06" + "0708" + "00"),
+        (
+            new JobHello(1, 2, 3, HelloTraits.HasSigners, 4, 5, [], []) { Signers = new(9, ByteString.Copy([1, 0x61, 0])) },
+            "d4" + From + "010203" + "8040" + "0400000000000000" + "0500000000000000" + "00" + "09000000" + "03016100" + "00"),
         (new RelayRequest(0x04030201, new JobUpdates(7, [new(_id, _mark, null)])), "e0" + From + "01020304" + "07" + Id + "00" + End),
         (new JobUpdates(7, [new(_id, _mark, null), new(_id, null, _state)]), "d5" + From + "07" + Id + "00" + End + Id + "01" + State),
         (new JobTableRequest(7, TableSection.Jobs, _id, [_queue], [(2, 3)]), "d6" + From + "07" + "01" + Id + "01" + Queue + "02" + "0300000000000000"),
