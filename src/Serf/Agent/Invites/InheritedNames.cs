@@ -10,9 +10,14 @@ namespace Serf.Agent.Invites;
 internal sealed record InheritedNames(List<string> Open, List<string> Exceptions)
 {
     // An admission has room for this, with the length of each name.
-    private const int SizeMax = 32 * 1024;
+    public const int SizeMax = SignerTable.SizeMax;
 
     public static InheritedNames None { get; } = new([], []);
+
+    /// <summary>How many open names the inviter has, if they are too many to pass on; otherwise 0.</summary>
+    public int OmittedCount { get; init; }
+
+    public bool IsEmpty => Open.Count == 0 && OmittedCount == 0;
 
     public bool IsValid => Open.TrueForAll(Signers.IsName) && Exceptions.TrueForAll(Signers.IsName);
 
@@ -23,6 +28,6 @@ internal sealed record InheritedNames(List<string> Open, List<string> Exceptions
         List<string> exceptions = [.. entries.Select(entry => entry.Key).Except(open)];
         exceptions.RemoveAll(name => !open.Exists(wider => Signers.Matches(wider, name)));
         int size = open.Concat(exceptions).Sum(static name => ByteText.ToBytes(name).Length);
-        return size <= SizeMax ? new(open, exceptions) : None;
+        return size <= SizeMax ? new(open, exceptions) : None with { OmittedCount = open.Count };
     }
 }

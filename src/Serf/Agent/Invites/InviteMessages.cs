@@ -178,6 +178,11 @@ internal sealed record AdmissionResponse(string Refusal)
             {
                 response.Names = new(ReadTexts(ref reader), ReadTexts(ref reader));
             }
+
+            if (!reader.Rest.IsEmpty && response.Names.Open.Count == 0)
+            {
+                response.Names = response.Names with { OmittedCount = (int)reader.Number(int.MaxValue) };
+            }
         }
 
         foreach (ByteString text in signers)
@@ -231,15 +236,20 @@ internal sealed record AdmissionResponse(string Refusal)
             {
                 Varint.Write(knowsName ? 1u : 0, output);
                 Varint.WriteText(ClusterId.Span, output);
-                if (!Removed.IsEmpty || Names.Open.Count > 0)
+                if (!Removed.IsEmpty || !Names.IsEmpty)
                 {
                     Removed.Write(output);
                 }
 
-                if (Names.Open.Count > 0)
+                if (!Names.IsEmpty)
                 {
                     WriteList(Names.Open.ConvertAll(ByteString.FromText), output);
                     WriteList(Names.Exceptions.ConvertAll(ByteString.FromText), output);
+                }
+
+                if (Names.OmittedCount > 0)
+                {
+                    Varint.Write((ulong)Names.OmittedCount, output);
                 }
             }
         }

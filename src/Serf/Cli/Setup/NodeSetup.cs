@@ -380,6 +380,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         flags.Service.End(_place, context);
         AgentOptions options = files.LoadAsAgent(context);
         _openNames.Report(_before, options.Config, WillBeRoot);
+        SharedQueues.Warn(_before, options.Config, context.Error);
         if (SetupAddress.WarningOf(options) is { } warning)
         {
             context.Error.Write($"Warning: {warning}\n");

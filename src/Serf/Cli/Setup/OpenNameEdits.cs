@@ -53,6 +53,12 @@ internal sealed class OpenNameEdits(List<string> opened, List<string> closed, Cl
     /// <inheritdoc cref="Apply" path="/param"/>
     public void Inherit(InheritedNames names, AgentConfig own, AgentConfig others, bool isRoot)
     {
+        if (names.OmittedCount > 0)
+        {
+            context.Error.Write($"Warning: the {names.OmittedCount} open names of the inviting node take more than "
+                + $"{InheritedNames.SizeMax / 1024} KiB, so this node inherits none. Open them with -allow-unsigned\n");
+        }
+
         List<string> taken = names.Open.FindAll(
             name => !opened.Contains("") && !closed.Contains(name) && !others.Get(Settings.Signers).ContainsKey(name));
         if (isRoot && taken.Remove(Signers.Widest))
@@ -84,6 +90,7 @@ internal sealed class OpenNameEdits(List<string> opened, List<string> closed, Cl
             ReportClosed(name, signers, wasOpen: before is null || earlier.OpenNames.Contains(name));
         }
 
+        WarnOfSize(after, signers);
         List<string> handlers = OpenHandlersOf(after, signers);
         bool isNews = before is null || opened.Count + closed.Count > 0
             || handlers.Except(before.Get(Settings.EventHandlers)).Except(before.Get(Settings.EventWorkers)).Any();
@@ -191,6 +198,21 @@ internal sealed class OpenNameEdits(List<string> opened, List<string> closed, Cl
 
         bool IsOpen(HandlerRule rule) => !rule.Filter.IsForMembers
             && (rule.Filter.Name.IsEmpty || signers.EntryThatOpens(rule.Filter.Name) is not null);
+    }
+
+    private void WarnOfSize(AgentConfig config, Signers signers)
+    {
+        if (signers.IsTooLargeToTell)
+        {
+            context.Error.Write($"Warning: the entries of signers take more than {SignerTable.SizeMax / 1024} KiB, so "
+                + "nodes with other signers accept work that this node refuses. Use prefixes, such as 'myapp.*'\n");
+        }
+
+        if (InheritedNames.Of([.. config.Get(Settings.Signers)]).OmittedCount > 0)
+        {
+            context.Error.Write($"Warning: the open names take more than {InheritedNames.SizeMax / 1024} KiB, so "
+                + "nodes that join through this one inherit none. Use prefixes, such as 'myapp.*'\n");
+        }
     }
 
     private void ReportClosed(string name, Signers signers, bool wasOpen)
