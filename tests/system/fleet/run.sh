@@ -24,7 +24,7 @@ follow_readme() {
     follow README.md deploy
     locally 'a second version is undone' "$(block README.md deploy | sed 's/v1/v2/; s/production/chaos/'); serf rollback motd"
     join_bare web4
-    for name in handlers motd; do all_have $name $members; done
+    for name in open-queue handlers motd; do all_have $name $members; done
     for host in $members; do
         check 'it has the file, and sends an item' 'grep production /etc/motd && serf event -wait queue item'
     done
@@ -34,7 +34,7 @@ follow_readme() {
 
 deploy_with_one_script() {
     say "Deploy with one script"
-    locally "the README's deploys are forgotten" 'serf kept -delete handlers && serf kept -delete motd'
+    locally "the README's deploys are forgotten" 'for name in open-queue handlers motd; do serf kept -delete $name; done'
     echo v1 >"$home/build/version"
     follow docs/recipes.md deploy
     serves v1 $members

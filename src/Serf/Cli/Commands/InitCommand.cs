@@ -51,7 +51,7 @@ internal sealed class InitCommand(FlagSet flags) : Command(flags)
             $ serf deploy -file=team team v1 -- serf init -only-signers=team
 
           Let servers and applications send one name without a key:
-            $ serf run -- serf init -allow-unsigned=queue
+            $ serf deploy open-queue v1 -- serf init -allow-unsigned=queue
 
           Shut out a stolen server, by running this for each of the others:
             $ ssh web1 sudo serf init -only-key=- < new.key
