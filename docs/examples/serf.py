@@ -117,6 +117,8 @@ class Serf:
             if header["Error"] == "every node would refuse it: it is not signed":
                 header["Error"] += ". Open the name with 'serf init -allow-unsigned=NAME', or use 'serf event -sign=KEY'"
             raise RuntimeError(header["Error"])
+        elif header.get("Warning"):
+            warnings.warn(header["Warning"], stacklevel=2)
         return header["Seq"]
 
     @functools.cached_property
@@ -126,7 +128,7 @@ class Serf:
     def call(self, command, body=None):
         """Sends a command and returns the body of its reply. After an error, open a new connection."""
         if command == "event" and self.is_native:
-            # Only the reply to this command can have a warning.
+            # Only the reply to this command has all warnings.
             self.call("publish", body)
             return None
         number = self.send(command, body)

@@ -9,15 +9,19 @@ using Serf.Rpc.Protocol;
 
 namespace Serf.Native.Client;
 
-/// <summary>Logs that some nodes may refuse what was sent, at most once a minute. Any thread.</summary>
+/// <summary>Logs the agent's warning about what was sent, at most once a minute. Any thread.</summary>
 internal sealed class RefusalLog(ILog log)
 {
     private long _loggedMinute = -1;
+    private long _onlyCopyMinute = -1;
 
     public void Record(ByteString wireName, PublishReply reply)
     {
         long minute = Environment.TickCount64 / 60_000;
-        if (reply.Warning is { } warning && Interlocked.Exchange(ref _loggedMinute, minute) != minute)
+
+        // A warning of one kind must not hide the other.
+        ref long logged = ref SendWarning.TellsOfOnlyCopy(reply.Warning) ? ref _onlyCopyMinute : ref _loggedMinute;
+        if (reply.Warning is { } warning && Interlocked.Exchange(ref logged, minute) != minute)
         {
             ByteString name = EventTarget.NameIn(Signature.TakeFrom(wireName, out _));
             log.Write(LogLevel.Warn, $"serf: {GoText.Quote(name.Span)} was sent, but {warning}");

@@ -197,6 +197,7 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
 
         if (rejection is null)
         {
+            Runner.WarnOfOnlyCopy(outgoing.Name, now);
             OnPublished(outgoing, failure => call.End(failure));
         }
         else

@@ -6,11 +6,13 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Once;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
+using Serf.Cluster.Signing;
 using Serf.Hosts;
 using Serf.Native.Front;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
 using Serf.Swim;
 using Serf.Wire.Crypto;
 
@@ -31,6 +33,8 @@ internal sealed class NodeRunner : ISerfEffects
     // Enough to tell the members that answer.
     private static readonly TimeSpan _hurriedTimeout = TimeSpan.FromSeconds(1);
 
+    private static readonly TimeSpan _warningInterval = TimeSpan.FromMinutes(1);
+
     private readonly ClusterFeed _feed;
     private readonly INodeHost _host;
     private readonly NodeFiles? _files;
@@ -39,6 +43,7 @@ internal sealed class NodeRunner : ISerfEffects
     private readonly EventLossWatch _losses;
     private readonly List<(SerfEventKind Kind, MemberInfo Member)> _memberChanges = [];
     private Instant _stopAt = Instant.Never;
+    private Instant _nextWarningAt = Instant.LongAgo;
 
     /// <param name="swim">With the name and the addresses.</param>
     /// <param name="keyring">Null for no encryption.</param>
@@ -129,6 +134,17 @@ internal sealed class NodeRunner : ISerfEffects
         if (!HasStopped)
         {
             Node.AnnounceHandlers(_handlers.Filters(), now);
+        }
+    }
+
+    /// <summary>The node has sent an event. Logs if no event store can get it now, at most once a minute.</summary>
+    public void WarnOfOnlyCopy(ByteString wireName, Instant now)
+    {
+        if (now >= _nextWarningAt && Node.HoldsOnlyCopy(now))
+        {
+            _nextWarningAt = now + _warningInterval;
+            ByteString name = Signature.TakeFrom(wireName, out _);
+            _feed.Log.Write(LogLevel.Warn, $"serf: {GoText.Quote(name.Span)} was sent, but {SendWarning.OnlyCopy}");
         }
     }
 

@@ -32,6 +32,13 @@ internal sealed class CutOffDetector(NodeContext node, IMemberView members)
     public bool WasSilentAfter(Instant since, Instant now) =>
         members.HasOtherAlive && SilentUntil(now) > Instant.Max(since, _firstAnswerAt);
 
+    /// <summary>
+    /// Nobody has answered this node for long, although it may still list the member as alive. A node that is cut off
+    /// from a large cluster takes many minutes to declare each member failed.
+    /// </summary>
+    public bool IsOutOfReach(ClusterMember member, Instant now) =>
+        _answered is { } last && member.JoinedAt < last.At && now > last.At + SilenceLimit();
+
     /// <summary>A node whose peers have all left is alone, but not cut off.</summary>
     public void OnMemberLeft()
     {
@@ -60,11 +67,16 @@ internal sealed class CutOffDetector(NodeContext node, IMemberView members)
     // The end of the last time without answers that was long enough for the members to declare this node failed.
     private Instant SilentUntil(Instant now)
     {
-        SwimOptions options = node.Swim.Options;
-        TimeSpan limit = options.ProbeInterval
-            + Suspicion.MinTimeout(options.SuspicionMultiplier, node.Swim.AliveCount, options.ProbeInterval);
+        TimeSpan limit = SilenceLimit();
         bool isSilent = _answered is { } last
             && (node.WallTime - last.WallTime > limit.TotalMilliseconds || now > last.At + limit);
         return isSilent ? now : _silentUntil;
+    }
+
+    private TimeSpan SilenceLimit()
+    {
+        SwimOptions options = node.Swim.Options;
+        return options.ProbeInterval
+            + Suspicion.MinTimeout(options.SuspicionMultiplier, node.Swim.AliveCount, options.ProbeInterval);
     }
 }

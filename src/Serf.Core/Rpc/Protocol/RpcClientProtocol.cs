@@ -10,7 +10,11 @@ namespace Serf.Rpc.Protocol;
 /// <param name="Error">The server's error message; empty on success.</param>
 /// <param name="IsRecord">Whether it is a stream record and not the reply.</param>
 /// <param name="Body">The value after the header; empty if there is none.</param>
-internal sealed record RpcResponse(ulong Sequence, string Error, bool IsRecord, byte[] Body);
+internal sealed record RpcResponse(ulong Sequence, string Error, bool IsRecord, byte[] Body)
+{
+    /// <inheritdoc cref="ResponseHeader.Warning"/>
+    public string? Warning { get; init; }
+}
 
 /// <summary>
 /// The client's side of one connection. It numbers requests from 1, writes them, and matches each answer to
@@ -162,7 +166,7 @@ internal sealed class RpcClientProtocol : IDisposable
             _open.Remove(header.Sequence);
         }
 
-        return new(header.Sequence, header.Error, false, []);
+        return new(header.Sequence, header.Error, false, []) { Warning = header.Warning };
     }
 
     private bool TryTakeObject(out ReadOnlySpan<byte> value)

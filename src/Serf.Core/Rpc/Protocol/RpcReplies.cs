@@ -25,10 +25,17 @@ namespace Serf.Rpc.Protocol;
 /// <param name="Error">Empty on success.</param>
 internal record struct ResponseHeader(string Error, ulong Sequence) : IRecord
 {
+    /// <summary>Only for a checked <c>event</c>, whose reply has no body. See <see cref="SendWarning"/>.</summary>
+    public string? Warning { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Error = fields.Text(0, "Error"u8, Error);
         Sequence = fields.Number(1, "Seq"u8, Sequence);
+        if (fields.Includes(Warning is not null))
+        {
+            Warning = fields.Text(2, "Warning"u8, Warning ?? "") is { Length: > 0 } text ? text : null;
+        }
     }
 }
 
@@ -292,7 +299,7 @@ internal record struct RotateKeysReply(IReadOnlyList<ByteString> Lines) : IRecor
 }
 
 /// <summary>Reply to <c>publish</c>: the ID of the event, or nothing if it was refused.</summary>
-/// <param name="Warning">Null unless the request was checked, and some nodes may refuse the event.</param>
+/// <param name="Warning">See <see cref="SendWarning"/>; null for none.</param>
 internal record struct PublishReply(string Id, string? Warning = null) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)

@@ -108,6 +108,9 @@ internal interface IClientAgent
     /// <summary>See <see cref="SerfNode.RefusalBySome"/>.</summary>
     string? RefusalBySome(EventRequest request) => null;
 
+    /// <inheritdoc cref="SerfNode.HoldsOnlyCopy"/>
+    bool HoldsOnlyCopy => false;
+
     /// <summary>Null if the agent has no event store.</summary>
     IJobClients? JobClients => null;
 

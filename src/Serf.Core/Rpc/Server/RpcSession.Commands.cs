@@ -183,14 +183,17 @@ internal sealed partial class RpcSession
         _isReplyDue = true;
         _agent.UserEvent(request, error =>
         {
+            // A client of the original gets the original's header.
+            bool isWarned = request.IsChecked && error is null && _agent.HoldsOnlyCopy;
+            string? warning = isWarned ? SendWarning.OnlyCopy : null;
             if (isLate)
             {
-                Reply(error, sequence);
+                Reply(error, sequence, warning);
             }
             else
             {
                 _wasEventTooMany = RpcErrors.KindOf(error ?? "") == RpcErrorKind.Overload;
-                ReplyOnce(error);
+                ReplyOnce(error, warning);
             }
         });
         isLate = true;
@@ -213,11 +216,12 @@ internal sealed partial class RpcSession
         }
 
         ulong sequence = _header.Sequence;
-        string? warning = request.IsChecked ? _agent.RefusalBySome(request) : null;
+        string? refusalBySome = request.IsChecked ? _agent.RefusalBySome(request) : null;
         HoldFiles(request.Target);
         _agent.Publish(request, (id, rejection) =>
         {
             _wasEventTooMany |= rejection?.Kind == EventRejectionKind.Overload;
+            string? warning = SendWarning.Of(rejection is null && _agent.HoldsOnlyCopy, refusalBySome);
             Send(rejection?.Text, sequence, new PublishReply(rejection is null ? id.ToString() : "", warning));
         });
     }

@@ -367,12 +367,12 @@ internal sealed partial class RpcSession : IClientSession
     private void Reply<TBody>(string? error, scoped in TBody body)
         where TBody : struct, IRecord, allows ref struct => Send(error, _header.Sequence, body);
 
-    private void Reply(string? error, ulong sequence)
+    private void Reply(string? error, ulong sequence, string? warning = null)
     {
         if (!_isClosed)
         {
             _unit.Clear();
-            RpcCodec.Write(_unit, new ResponseHeader(error ?? "", sequence));
+            RpcCodec.Write(_unit, new ResponseHeader(error ?? "", sequence) { Warning = warning });
             _output.Send(_unit.Written, record: false);
         }
     }
@@ -390,12 +390,12 @@ internal sealed partial class RpcSession : IClientSession
         }
     }
 
-    private void ReplyOnce(string? error)
+    private void ReplyOnce(string? error, string? warning = null)
     {
         if (_isReplyDue)
         {
             _isReplyDue = false;
-            Reply(error);
+            Reply(error, _header.Sequence, warning);
         }
     }
 

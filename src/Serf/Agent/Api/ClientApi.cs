@@ -59,6 +59,8 @@ internal sealed class ClientApi(
     string? IClientAgent.UnhealthyReason =>
         router.Joins.NotReadyReason ?? _node.Health.OwnDiskError ?? router.Joins.IsolationReason;
 
+    bool IClientAgent.HoldsOnlyCopy => _node.HoldsOnlyCopy(MonotonicClock.Now);
+
     IJobQueues IClientAgent.Jobs => _node.Jobs;
 
     IJobClients? IClientAgent.JobClients =>

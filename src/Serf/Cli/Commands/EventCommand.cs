@@ -43,6 +43,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     private readonly RolloutFlags _rollout = new(flags);
     private readonly HealthFlags _health = new(flags, hasCheck: false);
     private readonly SignFlag _sign = new(flags);
+    private readonly OnlyCopyNotice _onlyCopy = new();
     private string _name = "";
     private string? _payload;
 
@@ -442,7 +443,13 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         members = isRetry ? [] : members.FindAll(selection.Matches);
         selection.WarnOfPartialMatches(members);
         selection.MentionLeft(members);
-        follow.Id = isRetry ? follow.Id : _sign.Publish(client, Request(target) with { IsAwaited = true }).Id;
+        if (!isRetry)
+        {
+            PublishReply sent = _sign.Publish(client, Request(target) with { IsAwaited = true });
+            _onlyCopy.Write(context, sent.Warning);
+            follow.Id = sent.Id;
+        }
+
         Failure = isRetry ? Failure : "Error waiting for event: ";
         ResultPrinter printer = new(context, isJson, isRetry, expectation ?? Expectation.All)
         {
@@ -550,7 +557,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         RpcClient client = SharedClient(context, "Error sending event: ");
         if (!wantsId && request.Target is null && !_sign.DependsOnClocks(client, request))
         {
-            _sign.Send(client, request);
+            _onlyCopy.Write(context, _sign.Send(client, request));
             _sign.WarnOfRefusals(context, client, request);
             return null;
         }
@@ -558,6 +565,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         try
         {
             PublishReply reply = _sign.Publish(client, request);
+            _onlyCopy.Write(context, reply.Warning);
             _sign.WarnOfClock(context, reply);
             if (request.Target is { Filters.Count: > 0 } target && MemberHints.MembersOrNull(client) is { } members)
             {

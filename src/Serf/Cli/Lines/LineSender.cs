@@ -30,6 +30,7 @@ internal sealed class LineSender(
     private const int GraceMilliseconds = 2000;
 
     private readonly LineReport _report = new();
+    private readonly OnlyCopyNotice _onlyCopy = new();
 
     // The lines that are read and not confirmed, in order. Unless the agent is full, the open ones come first.
     private readonly List<Line> _lines = [];
@@ -216,9 +217,11 @@ internal sealed class LineSender(
             case RpcErrorKind.None:
                 Confirm(line, index);
                 _lines.RemoveAt(index);
-                if (WantsId)
+                _onlyCopy.Write(context, reply.Warning);
+                if (WantsId || template.Target is not null)
                 {
                     PublishReply sent = RpcClient.Read<PublishReply>(reply);
+                    _onlyCopy.Write(context, sent.Warning);
                     sign.WarnOfClock(context, sent);
                     Waiter?.Add(line.Number, sent.Id);
                 }

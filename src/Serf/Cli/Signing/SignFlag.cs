@@ -147,10 +147,11 @@ internal sealed class SignFlag(FlagSet flags)
     /// <summary>Passes on, once, what only the agent can know. <see cref="WarnOfRefusals"/> says the rest.</summary>
     public void WarnOfClock(CliContext context, PublishReply reply)
     {
-        if (!_hasWarnedOfClock && reply.Warning?.EndsWith(WrongClock.Advice, StringComparison.Ordinal) == true)
+        string? refusal = SendWarning.RefusalIn(reply.Warning);
+        if (!_hasWarnedOfClock && refusal?.EndsWith(WrongClock.Advice, StringComparison.Ordinal) == true)
         {
             _hasWarnedOfClock = true;
-            context.Error.Write($"Warning: {VisibleText.Of(reply.Warning)}\n");
+            context.Error.Write($"Warning: {VisibleText.Of(refusal)}\n");
         }
     }
 
@@ -179,8 +180,16 @@ internal sealed class SignFlag(FlagSet flags)
     }
 
     /// <summary>Signs and sends an event. An unasked signature is left out if it has no room.</summary>
-    public void Send(RpcClient client, EventRequest request) =>
-        SendFitting(Sign(request), request with { IsChecked = true }, one => client.Call(RpcCommands.Event, one));
+    /// <returns>The agent's warning; null for none.</returns>
+    public string? Send(RpcClient client, EventRequest request)
+    {
+        string? warning = null;
+        SendFitting(
+            Sign(request),
+            request with { IsChecked = true },
+            one => warning = client.Call(RpcCommands.Event, one).Warning);
+        return warning;
+    }
 
     /// <summary>The same for a query.</summary>
     public void Send(RpcClient client, QueryRequest request) =>

@@ -162,7 +162,8 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
         };
         agent.Publish(order, (id, rejected) =>
         {
-            string sent = ReceiptOf(id, wait == TimeSpan.Zero ? agent.RefusalBySome(order) : null);
+            string? refusal = wait == TimeSpan.Zero ? agent.RefusalBySome(order) : null;
+            string sent = ReceiptOf(id, SendWarning.Of(agent.HoldsOnlyCopy, refusal));
             if (rejected is not null)
             {
                 request.Session.Reject(HttpError.Of(rejected));
