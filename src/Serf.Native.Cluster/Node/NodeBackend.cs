@@ -129,10 +129,27 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
             line?.Add(TryBegin, now);
             _ = line is null && TryBegin(now);
         });
-        return await call.Task.WaitAsync(cancel).ConfigureAwait(false);
+        try
+        {
+            return await call.Task.WaitAsync(cancel).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (line == Runner.Events)
+        {
+            // The node may be sending the event right now. After a failure, the caller would send it again.
+            lock (call.Beginning)
+            {
+                if (call.Task.IsCompletedSuccessfully)
+                {
+                    return call.Task.Result;
+                }
+            }
+
+            throw;
+        }
 
         bool TryBegin(Instant now)
         {
+            using Lock.Scope beginning = call.Beginning.EnterScope();
             bool isDone = cancel.IsCancellationRequested || Runner.HasStopped
                 || (line is null ? tryBegin(call, now) : TryBeginInCluster(now));
             _ = isDone ? slots.Release() : 0;
@@ -268,6 +285,9 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
     private sealed class Call(NodeRunner runner)
         : TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously)
     {
+        /// <summary>Held while the node tries to begin the call.</summary>
+        public Lock Beginning { get; } = new();
+
         public CallCompleted Ender(ClusterError kind) =>
             (error, count, _) => End(error is null ? null : new ClusterException(kind, error.TrimEnd()), count);
 

@@ -402,6 +402,7 @@ internal sealed class SerfAgent
 
         // The peer that asked for a key change still gets its response.
         _router.KeyringWriter?.Finish();
+        AnswerEvents();
         ClientServer?[] servers = [_router.Http, _rpc, _reloadServer];
         _loop.Post(_ => Array.ForEach(servers, static server => server?.StopServing()));
 
@@ -429,7 +430,8 @@ internal sealed class SerfAgent
             _leave.AnswerClients(now);
             Array.ForEach(servers, static server => server?.Stop());
         });
-        Array.ForEach(servers, static server => server?.WaitClosed(_rpcFlushTimeout));
+        Instant flushEnd = MonotonicClock.Now + _rpcFlushTimeout;
+        Array.ForEach(servers, server => server?.WaitClosed(flushEnd - MonotonicClock.Now));
     }
 
     /// <summary>Stops the node and everything else. Once.</summary>
@@ -451,6 +453,18 @@ internal sealed class SerfAgent
         // Closed after the handlers, because their last results are written to it.
         _store?.Close();
         _log.Write(LogLevel.Info, "agent: shutdown complete");
+    }
+
+    // The connections and the node still work meanwhile, so the last events reach the members like all others.
+    private void AnswerEvents()
+    {
+        // Not disposed, because a slow disk may set it after the timeout.
+        ManualResetEventSlim done = new(false);
+        _loop.Post(now => _node.CloseEvents(done.Set, now));
+        if (!done.Wait(Limits.SnapshotCloseMillisecondsMax))
+        {
+            _log.Write(LogLevel.Err, "agent: The disk is too slow: the last user events may run without an answer");
+        }
     }
 
     private SerfNode NewNode(ISerfEffects effects, SerfOptions serfOptions, Keyring? keyring)

@@ -14,10 +14,9 @@ internal sealed class ClosingStreams : ILoopTimer
     /// <summary>Connections that were closed by us and whose peer has not yet closed its side.</summary>
     private const int ClosingStreamCountMax = 256;
 
-    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
-
     // In the order of their deadlines.
     private readonly List<(StreamDriver Driver, Instant Deadline, long UnsentSize)> _closing = [];
+    private TimeSpan _timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Connections that were still open at the last call of <see cref="Advance"/>, and later
     /// ones.</summary>
@@ -40,6 +39,18 @@ internal sealed class ClosingStreams : ILoopTimer
         }
 
         _closing.Add((driver, MonotonicClock.Now + _timeout, driver.UnsentSize));
+    }
+
+    /// <summary>Waits for progress only this long from now on, also on connections that are already closing.</summary>
+    public void Shorten(TimeSpan timeout)
+    {
+        _timeout = timeout;
+        Instant end = MonotonicClock.Now + timeout;
+        for (int index = 0; index < _closing.Count; index++)
+        {
+            (StreamDriver driver, Instant deadline, long unsentSize) = _closing[index];
+            _closing[index] = (driver, Instant.Min(deadline, end), unsentSize);
+        }
     }
 
     public void Advance(Instant now)

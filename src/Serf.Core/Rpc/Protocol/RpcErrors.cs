@@ -1,6 +1,7 @@
 using System;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
+using Serf.Cluster.Store.Pipeline;
 
 namespace Serf.Rpc.Protocol;
 
@@ -51,6 +52,7 @@ internal static class RpcErrors
         ("too many queries are open", RpcErrorKind.Overload),
         ("too many calls wait for votes", RpcErrorKind.Overload),
         ("this node has not heard from its cluster yet", RpcErrorKind.Overload),
+        (StoredDelivery.Stopping, RpcErrorKind.Overload),
         (RpcNames.NotJoined, RpcErrorKind.Overload),
         (RpcNames.UnsupportedCommand, RpcErrorKind.MissingFeature),
         ("Feature not supported", RpcErrorKind.MissingFeature),

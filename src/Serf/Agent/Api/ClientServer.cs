@@ -35,6 +35,10 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
     // Records that are sent within this time share one write to the socket.
     private static readonly TimeSpan _gathering = TimeSpan.FromMilliseconds(1);
 
+    // How long a stopping agent waits for a client that reads nothing, or does not close its side. Closing at once
+    // would reset the connection of a client that is still sending, which may then miss its last answers.
+    private static readonly TimeSpan _stopTimeout = TimeSpan.FromMilliseconds(200);
+
     private readonly ILog _log;
     private readonly ClientListener _listener;
     private readonly AcceptLoop _acceptLoop;
@@ -106,6 +110,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
         _stopped = true;
         _listener.RemoveFile();
         _acceptLoop.Stop();
+        _closing.Shorten(_stopTimeout);
         CloseConnections(static connection => !connection.Session.AwaitsLeave);
     }
 
@@ -118,7 +123,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
 
     /// <summary>Main thread, after <see cref="Stop"/>: waits until all connections are closed.</summary>
     /// <returns>False after the timeout. The process may end anyway.</returns>
-    public bool WaitClosed(TimeSpan timeout) => _allClosed.Wait(timeout);
+    public bool WaitClosed(TimeSpan timeout) => _allClosed.Wait(timeout > TimeSpan.Zero ? timeout : TimeSpan.Zero);
 
     public void Advance(Instant now)
     {

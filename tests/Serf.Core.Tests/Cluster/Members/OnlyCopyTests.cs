@@ -115,8 +115,8 @@ public sealed class OnlyCopyTests
         ClusterWorld world = ClusterWorld.Joined(3, seed: 1, new SerfOptions());
         world.Run(10);
 
-        world.Kill(world.Hosts[1]);
         world.Kill(world.Hosts[2]);
+        world.Kill(world.Hosts[1]);
         world.Run(60);
 
         Assert.True(world.Hosts[0].Serf.Absent.ExpectsAny(world.Now));

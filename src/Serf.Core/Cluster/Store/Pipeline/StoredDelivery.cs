@@ -19,6 +19,9 @@ namespace Serf.Cluster.Store.Pipeline;
 /// </remarks>
 internal sealed class StoredDelivery
 {
+    /// <summary>Why an event is not written after <see cref="Close"/>.</summary>
+    public const string Stopping = "the agent is stopping";
+
     private readonly NodeContext _node;
     private readonly UserEventState _eventState;
     private readonly Action<EventId> _recordOwn;
@@ -28,7 +31,12 @@ internal sealed class StoredDelivery
     private readonly BroadcastQueues _broadcasts;
     private readonly uint _sender;
     private readonly ulong _lastTime;
+
+    // The calls that wait for missed events or for copies.
+    private readonly LinkedList<Action<Instant>> _heldCalls = [];
     private UserEvent? _lastSent;
+    private bool _isClosed;
+    private Action? _onClosed;
 
     /// <param name="store">Handed over to the runner's thread afterwards.</param>
     /// <param name="recordOwn">Receives the ID of each event that this node sends.</param>
@@ -143,11 +151,37 @@ internal sealed class StoredDelivery
         ulong timeMin = 0,
         bool isAwaited = false)
     {
+        if (_isClosed)
+        {
+            written(null, Stopping);
+            return;
+        }
+
+        bool isDecided = false;
+        LinkedListNode<Action<Instant>>? held = null;
         void Run(Instant at)
         {
-            if (Provisional.HoldsCalls(at))
+            // Close has refused it while it was held.
+            if (isDecided)
+            {
+                return;
+            }
+
+            if (!_isClosed && Provisional.HoldsCalls(at))
             {
                 Provisional.RunAfterCopies(Run);
+                return;
+            }
+
+            isDecided = true;
+            if (held is not null)
+            {
+                _heldCalls.Remove(held);
+            }
+
+            if (_isClosed)
+            {
+                written(null, Stopping);
                 return;
             }
 
@@ -161,6 +195,24 @@ internal sealed class StoredDelivery
             _node.Later(_ => written(
                 null, "this node still fetches events that it has missed: too many new ones wait"));
         }
+        else if (!isDecided)
+        {
+            held = _heldCalls.AddLast(Run);
+        }
+    }
+
+    /// <summary>Refuses all events of this node that are not on their way to the disk yet.</summary>
+    /// <param name="onClosed">Runs when the senders of all events have their answers.</param>
+    public void Close(Action onClosed, Instant now)
+    {
+        _isClosed = true;
+        while (_heldCalls.First is { } held)
+        {
+            held.Value(now);
+        }
+
+        _onClosed = onClosed;
+        EndCloseIfWritten();
     }
 
     /// <summary>An event of this node is neither written nor refused yet.</summary>
@@ -222,13 +274,40 @@ internal sealed class StoredDelivery
             {
                 _forgetOwn(sent.Id);
                 written(null, error);
-                return;
+            }
+            else
+            {
+                UserEvent told = WithWrittenPrevious(sent);
+                _reorderBuffer.Record(sent);
+                written(told, null);
             }
 
-            UserEvent told = WithWrittenPrevious(sent);
-            _reorderBuffer.Record(sent);
-            written(told, null);
+            EndCloseIfWritten();
         });
+    }
+
+    private void EndCloseIfWritten()
+    {
+        if (_onClosed is null || _eventState.Unwritten.Count > 0)
+        {
+            return;
+        }
+
+        ReportClosed(_onClosed);
+        _onClosed = null;
+    }
+
+    // A method of its own, so that the events before a stop allocate no closure.
+    private void ReportClosed(Action onClosed)
+    {
+        // The answers are deferred work too, and come first.
+        _node.Later(_ => onClosed());
+
+        // A node that has lost its name has shut itself down, and no longer advances.
+        if (_node.State == LifecycleState.Shutdown)
+        {
+            Writer.Run((_, _) => _node.RunLaterWork);
+        }
     }
 
     private void SendCopy(UserEvent original, Action<Instant> failed)

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Text;
 using Serf.Cluster;
+using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Server;
@@ -89,7 +90,9 @@ internal sealed record HttpError(int Status, string Text, string Headers = "")
         rejection.Kind switch
         {
             EventRejectionKind.Invalid => 400,
-            EventRejectionKind.Unwritten => 507,
+
+            // The disk of a stopping agent works, and its client should try again.
+            EventRejectionKind.Unwritten when rejection.Text != StoredDelivery.Stopping => 507,
             _ => 503,
         },
         rejection.Text);
