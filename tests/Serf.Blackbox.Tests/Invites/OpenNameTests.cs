@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using System.Linq;
 using Serf.Blackbox.Harness;
 using Xunit;
 using static Serf.Blackbox.Invites.Machine;
@@ -86,6 +87,34 @@ public sealed class OpenNameTests : InviteTest
         Fail(web1.Init(flag), error);
 
         Assert.Equal(before, File.ReadAllText(web1.Configuration));
+    }
+
+    [Theory]
+    [InlineData(900, true)]
+    [InlineData(3000, false)]
+    public void A_new_server_inherits_many_open_names_or_both_setups_warn(int count, bool fits)
+    {
+        (Machine web1, Machine web2) = (Protected("web1"), Protected("web2"));
+        string[] flags = [.. Enumerable.Range(0, count).Select(static one => $"-allow-unsigned=send-welcome-mail-{one}")];
+
+        CliResult opening = web1.Init(flags);
+        CliResult joining = web2.Join(web1.Start().Invite());
+
+        Succeed(opening);
+        Succeed(joining);
+        Assert.Equal(!fits, opening.Error.Contains("accept work that this node refuses", StringComparison.Ordinal));
+        Assert.All([opening, joining], one => Assert.Equal(!fits, one.Error.Contains("more than 32 KiB", StringComparison.Ordinal)));
+        Assert.Equal(fits ? count : 0, File.ReadAllText(web2.Configuration).Split("send-welcome-mail-").Length - 1);
+    }
+
+    [Fact]
+    public void The_setup_warns_of_a_second_handler_for_a_queue_but_not_of_a_replacement()
+    {
+        Machine web1 = Blank("web1");
+        Succeed(web1.Init("-event-handler=one:queue,retries:10=cat"));
+
+        Assert.Contains("goes to only one of these handlers", web1.Init("-add-worker=one:queue=./work").Error, StringComparison.Ordinal);
+        Assert.DoesNotContain("only one of", web1.Init("-event-worker=", "-event-handler=one:queue=./work").Error, StringComparison.Ordinal);
     }
 
     [Fact]
