@@ -94,6 +94,41 @@ public sealed class PrefetchTests : QueueTest
         AssertEachRanOnce(60, Life("n2", sender, Flag("succeeds")));
     }
 
+    [Fact]
+    public void A_program_that_exits_with_0_fails_no_job_in_its_buffer()
+    {
+        Agent sender = Backlog();
+
+        Agent worker = Life("n1", sender, BufferedFlag("", "exit if $. == 7"));
+
+        AssertEachRanOnce(60, worker);
+        AwaitFailed(sender, 0);
+    }
+
+    // The last program calls it between two jobs, and then does not go on.
+    [Theory]
+    [InlineData("LEAVE", "")]
+    [InlineData("LEAVE", "exit if $item eq 'a20'")]
+    [InlineData("", "LEAVE; exit if $item eq 'a20'")]
+    public void A_program_that_calls_leave_repeats_none_of_its_batch(string beforeAnswer, string afterAnswer)
+    {
+        string leave = $"system(q('{Binaries.Ours}' leave >/dev/null)) if $item eq 'a20'";
+        Agent sender = Backlog();
+        Agent first = Life(
+            "n1",
+            sender,
+            BufferedFlag(
+                beforeAnswer.Replace("LEAVE", leave, StringComparison.Ordinal),
+                afterAnswer.Replace("LEAVE", leave, StringComparison.Ordinal)));
+        Await("begin", 21);
+
+        Agent second = Life("n2", sender, Flag("succeeds"));
+
+        Assert.Equal(0, first.Process.WaitForExit(Patience));
+        AssertEachRanOnce(60, second);
+        AwaitFailed(sender, 0);
+    }
+
     [Theory]
     [InlineData("-event-handler=one:queue,prefetch:8=true")]
     [InlineData("-event-worker=query:queue,prefetch:8=true")]
@@ -106,6 +141,25 @@ public sealed class PrefetchTests : QueueTest
     }
 
     private string Flag(string behaviour) => $"-event-worker=one:queue,prefetch:8,retries:0=perl {Worker} {behaviour}";
+
+    // As most programs do, it reads all lines that are waiting into a buffer.
+    private string BufferedFlag(string beforeAnswer, string afterAnswer)
+    {
+        string program = Write("buffered.pl", $$"""
+            chdir '{{Folder}}';
+            sub note { open(my $file, '>>', 'ledger'); print $file "@_\n"; close $file }
+            while (my $line = <STDIN>) {
+                my ($item) = $line =~ /"payload":"([^"]*)"/;
+                my ($id) = $line =~ /"id":"([^"]*)"/;
+                note('begin', $item, $ENV{SERF_SELF_NAME});
+                {{beforeAnswer}};
+                note('end', $item, $ENV{SERF_SELF_NAME});
+                syswrite STDOUT, "$id ok\n";
+                {{afterAnswer}};
+            }
+            """);
+        return $"-event-worker=one:queue,prefetch:8,retries:0=perl {program}";
+    }
 
     private static void AwaitFailed(Agent agent, int count) => Eventually.True(
         $"no job is open, and {count} have failed",

@@ -49,6 +49,29 @@ internal sealed class AgentProcesses(SimAgent agent, HandlerScheduler scheduler)
         Cluster.World.Schedule(run.Duration, () => Exit(run));
     }
 
+    /// <summary>The process exits now, unless it has ended already.</summary>
+    public void Exit(SimRun run)
+    {
+        if (run.IsAlive)
+        {
+            Machine.Processes.End(run.Process!);
+            run.HasExited = true;
+            run.OnExit?.Invoke();
+            agent.Handlers.Post(() => Complete(run, run.GivesBack ? RunOutcome.GivenBack : new RunOutcome(run.Failure)));
+        }
+    }
+
+    /// <summary>A persistent handler exits with 0 on a node that leaves, and has answered only earlier jobs.</summary>
+    public void ExitWithoutAnswer(SimRun run)
+    {
+        Machine.Processes.End(run.Process!);
+        agent.Handlers.Post(() =>
+        {
+            scheduler.ReleasePrefetched((HandlerQueue)run.Script);
+            Complete(run, new RunOutcome("exit status 0", IsAttempt: false));
+        });
+    }
+
     /// <summary>Sends SIGTERM to a command, and SIGKILL two seconds later.</summary>
     public void Stop(Script script, string failure)
     {
@@ -98,22 +121,17 @@ internal sealed class AgentProcesses(SimAgent agent, HandlerScheduler scheduler)
         });
     }
 
-    private void Exit(SimRun run)
-    {
-        if (run.IsAlive)
-        {
-            Machine.Processes.End(run.Process!);
-            run.HasExited = true;
-            run.OnExit?.Invoke();
-            agent.Handlers.Post(() => Complete(run, run.GivesBack ? RunOutcome.GivenBack : new RunOutcome(run.Failure)));
-        }
-    }
-
     private void Complete(SimRun run, RunOutcome outcome)
     {
         Running.Remove(run);
         Machine.RecordedCommands.Remove(run);
         run.SeenAt = agent.Now;
         run.Script.Complete(run.Invocation, outcome with { Duration = agent.Now - run.StartedAt, Output = run.Tail });
+
+        // A persistent handler goes on with its batch.
+        if (run.Script is HandlerQueue queue)
+        {
+            scheduler.BeginPrefetched(queue);
+        }
     }
 }

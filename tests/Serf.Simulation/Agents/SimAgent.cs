@@ -175,11 +175,7 @@ internal sealed class SimAgent : IHandlerLinkHost
     public void Terminate(bool leaves, Action ended, bool retires = false)
     {
         retires = leaves && (retires || Machine.IsRetired);
-        Note(retires ? "is about to retire" : leaves ? "is about to leave" : "is about to stop");
-        IsEnding = true;
-        Machine.HasLeft |= leaves;
-        Machine.IsDismissed |= retires || (leaves && Machine.Lifetime != NodeLifetime.Lasting);
-        Cluster.Tell(observer => observer.OnSignal(this));
+        NoteEnding(leaves, retires);
         Instant since = Now;
         TimeSpan limit = TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax);
         Handlers.Do(static scheduler => scheduler.LeavesStored = true);
@@ -212,6 +208,16 @@ internal sealed class SimAgent : IHandlerLinkHost
                 ended();
             }
         }
+    }
+
+    /// <summary>It has got its signal, or a client has asked for the leave.</summary>
+    public void NoteEnding(bool leaves, bool retires)
+    {
+        Note(retires ? "is about to retire" : leaves ? "is about to leave" : "is about to stop");
+        IsEnding = true;
+        Machine.HasLeft |= leaves;
+        Machine.IsDismissed |= retires || (leaves && Machine.Lifetime != NodeLifetime.Lasting);
+        Cluster.Tell(observer => observer.OnSignal(this));
     }
 
     /// <summary>Writes all files and ends at once, as after a second signal.</summary>

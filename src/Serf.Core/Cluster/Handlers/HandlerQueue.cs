@@ -258,6 +258,31 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
         }
     }
 
+    /// <summary>The program that runs a job has asked for the leave. It keeps all jobs that it has.</summary>
+    /// <param name="hasRead">False if it has not read the running job, which then cannot be the caller.</param>
+    /// <returns>The leases that have changed.</returns>
+    public List<JobLease> MarkLeaving(bool hasRead)
+    {
+        List<JobLease> changed = [];
+        JobLease running = RunningInvocation!.Lease!;
+        if (!running.OutlivesNode || (hasRead && !running.IsLeaving))
+        {
+            running.IsLeaving = hasRead;
+            changed.Add(running);
+        }
+
+        foreach (HandlerInvocation next in Prefetched)
+        {
+            if (next.Lease is { OutlivesNode: false } lease)
+            {
+                changed.Add(lease);
+            }
+        }
+
+        changed.ForEach(static lease => lease.OutlivesNode = true);
+        return changed;
+    }
+
     /// <summary>Lets the prefetched events wait again. There must be some.</summary>
     /// <returns>Those that do not wait, because a user has skipped them meanwhile.</returns>
     public List<HandlerInvocation> PutBackPrefetched()

@@ -810,7 +810,7 @@ internal sealed class HandlerScheduler(
         }
 
         // A script that the agent terminates may exit with any code, also with the fatal one.
-        bool isEnding = Host.IsEnding || (EndsJobs && invocation.Lease is { IsLeaving: false });
+        bool isEnding = Host.IsEnding || (EndsJobs && invocation.Lease is { OutlivesNode: false });
         if (isEnding && outcome is { IsSuccess: false, IsFinal: false, IsAttempt: true } or { IsFatal: true })
         {
             outcome = RunOutcome.Interrupted with { Duration = outcome.Duration, Output = outcome.Output };

@@ -68,6 +68,15 @@ internal abstract class JobLease(int failureCount)
     /// <summary>The run has asked its agent to leave. For the handler's thread.</summary>
     public bool IsLeaving { get; set; }
 
+    /// <summary>
+    /// Its program has asked for the leave, in this run or before it. The stop of the node must not wait for the job,
+    /// because the program waits for that stop. For the handler's thread.
+    /// </summary>
+    public bool OutlivesNode { get; set; }
+
+    /// <summary>An earlier run has asked for a leave and has failed, so no retry follows this one.</summary>
+    public virtual bool IsLastAttempt => false;
+
     /// <summary>The job's age by the monotonic clock; the highest value if only the wall clock can tell.</summary>
     public TimeSpan Age { get; init; } = TimeSpan.MaxValue;
 

@@ -53,8 +53,8 @@ internal sealed class JobAttempts(
 
     public List<Job> Held { get; } = [];
 
-    /// <summary>The held jobs for which a stop waits. One that has asked for the leave waits for the stop.</summary>
-    public int AwaitedCount => Held.Count(static job => !job.State.IsLeaving);
+    /// <summary>The held jobs for which a stop waits. Those of a handler that leaves wait for the stop.</summary>
+    public int AwaitedCount => Held.Count(static job => !job.State.OutlivesNode);
 
     public UnsignedJobs Unsigned { get; } = new(node, peers);
 
@@ -130,10 +130,14 @@ internal sealed class JobAttempts(
     /// <inheritdoc cref="IWorkQueue.Release"/>
     public void Release(Job job, Instant now)
     {
-        if (TryEndLease(job))
+        if (!TryEndLease(job))
         {
-            updater.Publish(job, job.State with { Phase = JobPhase.Waiting, At = Node.WallTime }, now);
+            return;
         }
+
+        // Otherwise the next run would seem to have called serf leave too.
+        ByteString reason = job.State.OutlivesNode ? default : job.State.Reason;
+        updater.Publish(job, job.State with { Phase = JobPhase.Waiting, At = Node.WallTime, Reason = reason }, now);
     }
 
     /// <inheritdoc cref="IWorkQueue.Finish"/>
@@ -166,7 +170,7 @@ internal sealed class JobAttempts(
                     Phase = isOver ? JobPhase.Failed : JobPhase.Waiting,
                     At = Node.WallTime,
                     RunCount = Increment(last.RunCount),
-                    FailureCount = Increment(last.FailureCount),
+                    FailureCount = FailureCountAfter(last),
                     DelaySeconds = (byte)_backoff.DelayAfter(last.FailureCount).TotalSeconds,
                     FailedOn = WithSelf(last.FailedOn),
                     Reason = ReasonOf(outcome, last.Reason),
@@ -249,6 +253,18 @@ internal sealed class JobAttempts(
             + (Array.IndexOf(job.State.FailedOn, worker) switch { < 0 => 0, 0 => 3, _ => 2 });
 
     private static ushort Increment(ushort count) => (ushort)Math.Min(count + 1, ushort.MaxValue);
+
+    private static ushort FailureCountAfter(JobState run)
+    {
+        // Each further attempt may retire another worker.
+        if (run.IsLeaving)
+        {
+            return JobState.LastAttemptFailureCount;
+        }
+
+        // A job with still more retries goes on.
+        return (ushort)Math.Min(run.FailureCount + 1, JobState.LastAttemptFailureCount - 1);
+    }
 
     // The failure, and the last line of the output.
     private static ByteString ReasonOf(RunOutcome outcome, ByteString earlier)
@@ -379,6 +395,8 @@ internal sealed class JobAttempts(
 internal sealed class HeldLease(Job job, int failureCount) : JobLease(failureCount)
 {
     public Job Job { get; } = job;
+
+    public override bool IsLastAttempt => FailureCount == JobState.LastAttemptFailureCount;
 
     public override bool HasEnded => Job.HasEnded;
 }

@@ -42,12 +42,20 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
 
     internal const int ReasonSizeMax = 120;
 
+    /// <summary>
+    /// The <see cref="FailureCount"/> of a job that has one attempt left, whatever the retries of its next worker are.
+    /// Earlier releases refuse a state with a further field, but give a job up at this count too.
+    /// </summary>
+    internal const ushort LastAttemptFailureCount = ushort.MaxValue;
+
     // Only in sums, so that a node with a placeholder fetches the worker's state.
     private const ulong PlaceholderPhase = 3;
 
     public static JobState New { get; } = new(0, JobPhase.Waiting, 0, 0);
 
     internal static ByteString LeavingReason { get; } = ByteString.FromText("it has called serf leave");
+
+    internal static ByteString BehindLeaveReason { get; } = ByteString.FromText("its handler has called serf leave");
 
     /// <summary>Runs that have failed or were interrupted, ever.</summary>
     public ushort RunCount { get; init; }
@@ -72,6 +80,9 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
 
     /// <summary>The job has asked its agent to leave, and goes on running. See <see cref="LeavingJobs"/>.</summary>
     internal bool IsLeaving => Phase == JobPhase.Running && Reason == LeavingReason;
+
+    /// <summary>It <see cref="IsLeaving"/>, or its program has it in the same batch as such a job.</summary>
+    internal bool OutlivesNode => IsLeaving || (Phase == JobPhase.Running && Reason == BehindLeaveReason);
 
     /// <summary>A node has made this state from a failed completion, which has no reason and no counts.</summary>
     internal bool IsPlaceholder => Phase == JobPhase.Failed && FailureCount == 0 && Reason.IsEmpty;

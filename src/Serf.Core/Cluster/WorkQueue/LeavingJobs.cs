@@ -10,7 +10,8 @@ namespace Serf.Cluster.WorkQueue;
 
 /// <summary>
 /// The jobs that call <c>serf leave</c>, and so end after their node (<c>docs/protocol/queue.md#jobs-that-leave</c>).
-/// One without a result counts as done, because it would otherwise retire one worker after another.
+/// One without a result counts as done, because it would otherwise retire one worker after another. The other jobs of
+/// its batch end after the node too, but one of those without a result runs again, because it may never have begun.
 /// </summary>
 internal sealed class LeavingJobs(
     NodeContext node, QueuePeers peers, JobTable table, JobAttempts attempts, JobUpdater updater, MinorityGuard guard)
@@ -23,11 +24,12 @@ internal sealed class LeavingJobs(
     private readonly List<Job> _own = [];
     private readonly List<Awaited> _awaited = [];
 
-    /// <summary>A job of this node has asked for the leave.</summary>
-    public void Begin(Job job, Instant now)
+    /// <summary>The program that has a job of this node has asked for the leave.</summary>
+    /// <param name="isCaller">It has asked during the run of this job.</param>
+    public void Begin(Job job, bool isCaller, Instant now)
     {
         // An earlier release would run the job again as soon as this node has left.
-        if (peers.Others.Find(static peer => !peer.Member.Release.AwaitsLeavingJobs) is { } earlier)
+        if (isCaller && peers.Others.Find(static peer => !peer.Member.Release.AwaitsLeavingJobs) is { } earlier)
         {
             CountAsDone(job, $"{earlier.Member.Name} needs release 1.23 to wait for its result", now);
             return;
@@ -40,8 +42,13 @@ internal sealed class LeavingJobs(
             return;
         }
 
-        _own.Add(job);
-        updater.Publish(job, last with { At = last.At + 1, Reason = JobState.LeavingReason }, now);
+        if (!_own.Contains(job))
+        {
+            _own.Add(job);
+        }
+
+        ByteString reason = isCaller ? JobState.LeavingReason : JobState.BehindLeaveReason;
+        updater.Publish(job, last with { At = last.At + 1, Reason = reason }, now);
     }
 
     /// <summary>The node has shut down, and its agent waits no longer for its handlers.</summary>
@@ -56,9 +63,13 @@ internal sealed class LeavingJobs(
         List<JobUpdate> results = [];
         foreach (Job job in _own)
         {
-            if (job.Holder is not null)
+            if (job is { Holder: not null, State.IsLeaving: true })
             {
                 CountAsDone(job, "it is still running as the agent exits", now);
+            }
+            else if (job.Holder is not null)
+            {
+                attempts.Release(job, now);
             }
 
             JobCompletion? completion = table.Completions.Find(job.Id);
@@ -67,18 +78,23 @@ internal sealed class LeavingJobs(
 
         _own.Clear();
         table.Journal?.Sync();
-        using ByteBuffer message = new();
-        new JobUpdates(Token: 0, results).Write(Node.Name.Span, message);
-        return new LastMessage(
-            Node.Swim.EncodeUserStream(message.Written), peers.Others.ConvertAll(static peer => peer.Member.Address));
+        List<byte[]> streams = [];
+        foreach (JobUpdate[] part in results.Chunk(LeaseRequest.JobsPerMessageMax))
+        {
+            using ByteBuffer message = new();
+            new JobUpdates(Token: 0, [.. part]).Write(Node.Name.Span, message);
+            streams.Add(Node.Swim.EncodeUserStream(message.Written));
+        }
+
+        return new LastMessage(streams, peers.Others.ConvertAll(static peer => peer.Member.Address));
     }
 
-    /// <summary>A job that this node does not hold <see cref="JobState.IsLeaving"/>.</summary>
+    /// <summary>A job that this node does not hold <see cref="JobState.OutlivesNode"/>.</summary>
     public void Await(Job job, Instant now)
     {
         if (job.State.Node == peers.Self.Hash)
         {
-            CountAsDone(job, "its agent has ended before it", now);
+            EndWithoutResult(job, "its agent has ended before it", now);
             return;
         }
 
@@ -89,7 +105,7 @@ internal sealed class LeavingJobs(
     }
 
     public bool AwaitsResult(EventId id, ByteString worker) =>
-        table.Find(id)?.State is { IsLeaving: true } state && state.Node == EventOrigin.HashOf(worker.Span);
+        table.Find(id)?.State is { OutlivesNode: true } state && state.Node == EventOrigin.HashOf(worker.Span);
 
     /// <summary>Passes awaited results on to all members. Their sender may be forgotten already.</summary>
     public void HandleResults(JobUpdates results, ReadOnlySpan<byte> from, Instant now)
@@ -102,7 +118,7 @@ internal sealed class LeavingJobs(
         uint sender = EventOrigin.HashOf(from);
         foreach (JobUpdate update in results.Updates)
         {
-            if (table.Find(update.Id)?.State is { IsLeaving: true } state && state.Node == sender)
+            if (table.Find(update.Id)?.State is { OutlivesNode: true } state && state.Node == sender)
             {
                 updater.Apply(update, now);
                 updater.Send(update, now);
@@ -112,7 +128,7 @@ internal sealed class LeavingJobs(
 
     public override void Advance(Instant now)
     {
-        _awaited.RemoveAll(one => !one.Job.State.IsLeaving || table.Find(one.Job.Id) != one.Job);
+        _awaited.RemoveAll(one => !one.Job.State.OutlivesNode || table.Find(one.Job.Id) != one.Job);
         DueAt = _awaited.Count == 0 ? Instant.Never : now + _interval;
         foreach (Awaited one in _awaited)
         {
@@ -123,17 +139,28 @@ internal sealed class LeavingJobs(
             }
             else if (one.Until <= now)
             {
-                CountAsDone(one.Job, "its agent has sent no result", now);
+                EndWithoutResult(one.Job, "its agent has sent no result", now);
             }
         }
     }
 
     public override void Verify()
     {
-        foreach (Job job in table.Jobs.Where(static one => one is { State.IsLeaving: true, Holder: null }))
+        foreach (Job job in table.Jobs.Where(static one => one is { State.OutlivesNode: true, Holder: null }))
         {
             Invariant.Holds(_awaited.Exists(one => one.Job == job), "a job that no worker may take will end");
         }
+    }
+
+    private void EndWithoutResult(Job job, string reason, Instant now)
+    {
+        if (job.State.IsLeaving)
+        {
+            CountAsDone(job, reason, now);
+            return;
+        }
+
+        attempts.RecordCrash(job, now);
     }
 
     private void CountAsDone(Job job, string reason, Instant now)
@@ -158,6 +185,6 @@ internal sealed class LeavingJobs(
 }
 
 /// <summary>What a node has to tell after its shutdown, when it opens no connections itself.</summary>
-/// <param name="Bytes">All that is to be sent on a connection.</param>
+/// <param name="Streams">Each is all that is to be sent on one connection.</param>
 /// <param name="Members">Any of them passes it on to the others.</param>
-internal sealed record LastMessage(byte[] Bytes, List<NodeAddress> Members);
+internal sealed record LastMessage(List<byte[]> Streams, List<NodeAddress> Members);

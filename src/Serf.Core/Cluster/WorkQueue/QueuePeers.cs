@@ -243,7 +243,7 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSe
     /// <summary>The phase of a job, which waits again if the node that held it is gone.</summary>
     public JobPhase PhaseOf(Job job)
     {
-        if (job.Holder is not null || job.State.IsLeaving)
+        if (job.Holder is not null || job.State.OutlivesNode)
         {
             return JobPhase.Running;
         }

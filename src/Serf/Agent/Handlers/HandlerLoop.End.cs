@@ -115,11 +115,10 @@ internal sealed partial class HandlerLoop
     {
         foreach (HandlerQueue queue in Table.Queues)
         {
-            if (queue.RunningInvocation?.Lease is { IsLeaving: false } lease && RunsLeave(queue))
+            if (queue.RunningInvocation?.Lease is { IsLeaving: false } && RunsLeave(queue))
             {
-                lease.IsLeaving = true;
                 _observer.Report(LogLevel.Info, $"agent: The job of '{queue.Command}' asks for the leave");
-                onFound(lease);
+                queue.MarkLeaving(hasRead: WorkerOf(queue)?.HasNotRead != true).ForEach(onFound);
             }
         }
     }
@@ -148,7 +147,7 @@ internal sealed partial class HandlerLoop
         return leader > 0 && ProcessTable.FindInSession(leader, AgentWaiters.IsLeave).Count > 0;
     }
 
-    private static bool IsLeaving(HandlerQueue queue) => queue.RunningInvocation?.Lease is { IsLeaving: true };
+    private static bool IsLeaving(HandlerQueue queue) => queue.RunningInvocation?.Lease is { OutlivesNode: true };
 
     private void ReportDrained()
     {

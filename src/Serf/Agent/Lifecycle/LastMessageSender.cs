@@ -28,7 +28,10 @@ internal static class LastMessageSender
                 break;
             }
 
-            sentCount += TrySend(message.Bytes, SocketText.EndPoint(member)) ? 1 : 0;
+            if (message.Streams.TrueForAll(bytes => TrySend(bytes, SocketText.EndPoint(member))))
+            {
+                sentCount++;
+            }
         }
 
         if (sentCount == 0 && message.Members.Count > 0)
