@@ -15,7 +15,7 @@ internal sealed partial class SerfNode
         for (int index = 0; index < _members.Count; index++)
         {
             ClusterMember member = _members.At(index);
-            if (member.Name == Name || !MayHaveStore(member))
+            if (member.Name == Name || !HasStore(member))
             {
                 continue;
             }
@@ -31,21 +31,9 @@ internal sealed partial class SerfNode
         return missesStore || HasLostStore() || HasUnseenStore(now);
     }
 
-    private static bool MayHaveStore(ClusterMember member)
-    {
-        if (member.AnnouncesStore)
-        {
-            return true;
-        }
-
-        if (member.LacksStore || EmbeddedTag.IsIn(member.Tags))
-        {
-            return false;
-        }
-
-        // Its hello has not come yet, or it sends none.
-        return member.SharesWork || member.KeepsEvents;
-    }
+    // Only a member's own word counts. A cluster without stores sends no hellos, and must get no warning.
+    private static bool HasStore(ClusterMember member) =>
+        member.AnnouncesStore || (member.KeepsEvents && !member.LacksStore);
 
     // Reaping a member makes no second copy.
     private bool HasLostStore()
@@ -61,7 +49,7 @@ internal sealed partial class SerfNode
             }
 
             bool wasMember = peer.Status != MemberStatus.None;
-            if (wasMember ? MayHaveStore(peer) : MayHaveHadStore(peer.Name, peer.Lifetime))
+            if (wasMember ? HasStore(peer) : MayHaveHadStore(peer.Name, peer.Lifetime))
             {
                 return true;
             }
