@@ -101,6 +101,10 @@ class Serf:
         if command in ("event", "publish", "publish-to"):
             # The agent then refuses an event that no node would run without a signature.
             body = {"Checked": True, **body}
+            if "Key" in body and not body["Key"]:
+                raise ValueError("the key must not be empty")
+            if "Key" in body and not self.takes_keys:
+                raise RuntimeError("a key needs an agent of Serf.Native 1.24 or later")
         with self.lock:
             self.last += 1
             request = pack({"Command": command, "Seq": self.last})
@@ -124,6 +128,19 @@ class Serf:
     @functools.cached_property
     def is_native(self):
         return self.call("stats")["runtime"]["version"].startswith("dotnet")
+
+    @functools.cached_property
+    def takes_keys(self):
+        return self.is_native and self.call("queues").get("Keys", False)
+
+    def send_job(self, queue, payload, key=None):
+        """Sends a job, and creates its queue. Returns its ID, and whether it is a repeat of a job with this key.
+
+        With a key, it is safe to call this again on a new connection after any error.
+        """
+        body = {"Name": queue, "Payload": payload, "Job": True}
+        reply = self.call("publish", body if key is None else {**body, "Key": key})
+        return reply["ID"], reply.get("Repeat", False)
 
     def call(self, command, body=None):
         """Sends a command and returns the body of its reply. After an error, open a new connection."""

@@ -9,7 +9,7 @@ namespace Serf.Native;
 /// <param name="payload">What the sender has passed.</param>
 public sealed class ClusterJob(string id, string queue, ReadOnlyMemory<byte> payload)
 {
-    /// <summary>The same in each run of the job, and as returned by <see cref="ISerfCluster.SendJobAsync"/>.</summary>
+    /// <summary>The same in each run of the job, and as returned by <c>SendJobAsync</c>.</summary>
     public string Id { get; } = id;
 
     /// <summary>The name of the queue.</summary>
@@ -56,6 +56,27 @@ public sealed class JobOptions
 
     /// <summary>After this time a run is canceled, and fails. Null for the agent's <c>handler_timeout</c>.</summary>
     public TimeSpan? Timeout { get; set; }
+}
+
+/// <summary>Options of a job that is sent.</summary>
+public sealed class SendJobOptions
+{
+    /// <summary>
+    /// Makes a repeat safe: a job with the queue, key and payload of an open job, or of one of the last 100,000, is not
+    /// sent again. Null for none. A job with a key carries no trace.
+    /// </summary>
+    public string? Key { get; set; }
+}
+
+/// <summary>The answer to a job that the agent has accepted.</summary>
+/// <param name="id">The ID of the job.</param>
+public sealed class JobReceipt(string id)
+{
+    /// <summary>The ID of the job. For a repeat, that of the first job.</summary>
+    public string Id { get; } = id;
+
+    /// <summary>The agent already had a job with this <see cref="SendJobOptions.Key"/>, and has sent nothing.</summary>
+    public bool IsRepeat { get; init; }
 }
 
 /// <summary>How a job has ended.</summary>

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using System.Threading;
 using System.Threading.Tasks;
 
@@ -121,6 +122,20 @@ public interface ISerfCluster : IAsyncDisposable, IDisposable
     /// <see cref="ClusterError.SignatureNeeded"/>: every node would refuse the job.
     /// </exception>
     ValueTask<string> SendJobAsync(string queue, ReadOnlyMemory<byte> payload, CancellationToken cancel = default) =>
+        throw NoJobs();
+
+    /// <summary>
+    /// Sends a job with options. With a <see cref="SendJobOptions.Key"/>, the call also repeats a request whose answer
+    /// was lost with the agent, and you may repeat the call after any failure.
+    /// </summary>
+    /// <exception cref="ArgumentException">The key is empty, or the job has more than about 9,100 bytes.</exception>
+    /// <exception cref="ClusterException">
+    /// As without options. <see cref="ClusterError.Unsupported"/> also if the key cannot be used: it needs an agent of
+    /// release 1.24 with an event store, and a client without a signing key.
+    /// </exception>
+    [OverloadResolutionPriority(-1)]
+    ValueTask<JobReceipt> SendJobAsync(
+        string queue, ReadOnlyMemory<byte> payload, SendJobOptions options, CancellationToken cancel = default) =>
         throw NoJobs();
 
     /// <summary>

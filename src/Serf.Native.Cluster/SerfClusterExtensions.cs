@@ -25,16 +25,30 @@ public static class SerfClusterExtensions
         CancellationToken cancel = default) =>
         cluster.PublishAsync(name, JsonSerializer.SerializeToUtf8Bytes(value, type), options, cancel);
 
-    /// <summary>Sends a job with text. See <see cref="ISerfCluster.SendJobAsync"/>.</summary>
+    /// <summary>Sends a job with text. See <c>SendJobAsync</c> of <see cref="ISerfCluster"/>.</summary>
     public static ValueTask<string> SendJobAsync(
         this ISerfCluster cluster, string queue, string text, CancellationToken cancel = default) =>
         cluster.SendJobAsync(queue, Encoding.UTF8.GetBytes(text), cancel);
 
-    /// <summary>Sends a job with JSON. See <see cref="ISerfCluster.SendJobAsync"/>.</summary>
+    /// <summary>Sends a job with JSON. See <c>SendJobAsync</c> of <see cref="ISerfCluster"/>.</summary>
     [OverloadResolutionPriority(-1)]
     public static ValueTask<string> SendJobAsync<T>(
         this ISerfCluster cluster, string queue, T value, JsonTypeInfo<T> type, CancellationToken cancel = default) =>
         cluster.SendJobAsync(queue, JsonSerializer.SerializeToUtf8Bytes(value, type), cancel);
+
+    /// <summary>Sends a job with text and options, such as a key.</summary>
+    [OverloadResolutionPriority(-2)]
+    public static ValueTask<JobReceipt> SendJobAsync(
+        this ISerfCluster cluster, string queue, string text, SendJobOptions options,
+        CancellationToken cancel = default) =>
+        cluster.SendJobAsync(queue, Encoding.UTF8.GetBytes(text), options, cancel);
+
+    /// <summary>Sends a job with JSON and options, such as a key.</summary>
+    [OverloadResolutionPriority(-3)]
+    public static ValueTask<JobReceipt> SendJobAsync<T>(
+        this ISerfCluster cluster, string queue, T value, JsonTypeInfo<T> type, SendJobOptions options,
+        CancellationToken cancel = default) =>
+        cluster.SendJobAsync(queue, JsonSerializer.SerializeToUtf8Bytes(value, type), options, cancel);
 
     /// <summary>Sends a query with text. See <see cref="ISerfCluster.QueryAsync"/>.</summary>
     public static IAsyncEnumerable<QueryReply> QueryAsync(

@@ -49,7 +49,7 @@ internal static class TraceMark
 
     /// <returns>Null if the job has no trace.</returns>
     public static string? In(ReadOnlySpan<byte> wireName) =>
-        SenderMark.IsIn(wireName) && IsAtEnd(wireName[..^SenderMark.Size])
+        SenderMark.IsIn(wireName) && IsAtEnd(wireName[..^SenderMark.Size]) && !KeyMark.IsIn(wireName)
             ? Encoding.ASCII.GetString(wireName[..^(SenderMark.Size + 1)][^TextSize..])
             : null;
 

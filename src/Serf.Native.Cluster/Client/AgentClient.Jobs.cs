@@ -35,8 +35,9 @@ internal sealed partial class AgentClient : IJobBackend
         return worker;
     }
 
-    public async ValueTask<string> SendJobAsync(OutgoingEvent job, CancellationToken cancel)
+    public async ValueTask<JobReceipt> SendJobAsync(OutgoingJob outgoing, CancellationToken cancel)
     {
+        OutgoingEvent job = outgoing.Event;
         long start = Stopwatch.GetTimestamp();
         ByteString trace = ByteString.FromText(JobActivities.CurrentTrace);
         EventRequest request = new(_signer.SignJob(job, trace).Name, job.Payload, Coalesce: false)
@@ -44,6 +45,7 @@ internal sealed partial class AgentClient : IJobBackend
             IsJob = true,
             IsChecked = true,
             Trace = trace,
+            Key = outgoing.Key,
         };
         AgentConnection? connection = null;
         RpcResponse reply = await RetryOverloadAsync(_publishes, PublishAsync, cancel).ConfigureAwait(false);
@@ -52,12 +54,26 @@ internal sealed partial class AgentClient : IJobBackend
             : AgentConnection.Read<PublishReply>(AgentErrors.Check(reply).Body);
         _refusals!.Record(job.Name, sent);
         await _workerCheck!.OnJobSentAsync(job.Name, connection!, cancel).ConfigureAwait(false);
-        return sent.Id;
+        return new JobReceipt(sent.Id) { IsRepeat = sent.IsRepeat };
 
         async Task<RpcResponse> PublishAsync()
         {
+            // An agent that is lost before its answer may have stored the job. Only a key makes another request safe.
+            if (!request.Key.IsEmpty)
+            {
+                return await WhenConnectedAsync(CheckAndCallAsync, start, JobPatience, cancel).ConfigureAwait(false);
+            }
+
             AgentSession session =
                 await WhenConnectedAsync(CheckAsync, start, JobPatience, cancel).ConfigureAwait(false);
+            return await CallAsync(session).ConfigureAwait(false);
+        }
+
+        async Task<RpcResponse> CheckAndCallAsync(AgentSession session) =>
+            await CallAsync(await CheckAsync(session).ConfigureAwait(false)).ConfigureAwait(false);
+
+        async Task<RpcResponse> CallAsync(AgentSession session)
+        {
             connection = session.Connection;
             return await connection.Call(RpcCommands.Publish, request).ConfigureAwait(false);
         }
@@ -70,7 +86,13 @@ internal sealed partial class AgentClient : IJobBackend
                 throw new ClusterException(ClusterError.Unsupported, "Signed jobs need an agent of release 1.21.");
             }
 
-            return (await ProbeQueuesAsync(session, cancel).ConfigureAwait(false)).Declares
+            QueueList queues = await ProbeQueuesAsync(session, cancel).ConfigureAwait(false);
+            if (!request.Key.IsEmpty && !queues.TakesKeys)
+            {
+                throw new ClusterException(ClusterError.Unsupported, "A job's key needs an agent of release 1.24.");
+            }
+
+            return queues.Declares
                 ? session
                 : throw new ClusterException(ClusterError.Unsupported, "The agent is too old to take clients' jobs.");
         }

@@ -13,16 +13,28 @@ namespace Serf.Native.Front;
 internal sealed partial class ClusterFront
 {
     public async ValueTask<string> SendJobAsync(
-        string queue, ReadOnlyMemory<byte> payload, CancellationToken cancel = default)
+        string queue, ReadOnlyMemory<byte> payload, CancellationToken cancel = default) =>
+        (await SendJobAsync(queue, payload, new SendJobOptions(), cancel).ConfigureAwait(false)).Id;
+
+    public async ValueTask<JobReceipt> SendJobAsync(
+        string queue, ReadOnlyMemory<byte> payload, SendJobOptions options, CancellationToken cancel = default)
     {
-        string id = "";
-        OutgoingEvent outgoing = CallArguments.Event(queue, payload, options: null);
+        ArgumentNullException.ThrowIfNull(options);
+        if (options.Key is "")
+        {
+            throw new ArgumentException("The key must not be empty.", nameof(options));
+        }
+
+        JobReceipt? receipt = null;
+        OutgoingJob outgoing =
+            new(CallArguments.Event(queue, payload, options: null), ByteString.FromText(options.Key ?? ""));
         using Activity? activity = JobActivities.StartSend(queue);
         try
         {
             await CallAsync(
                 outgoing,
-                async (backend, job, stop) => id = await JobsOf(backend).SendJobAsync(job, stop).ConfigureAwait(false),
+                async (backend, job, stop) =>
+                    receipt = await JobsOf(backend).SendJobAsync(job, stop).ConfigureAwait(false),
                 cancel).ConfigureAwait(false);
         }
         catch (Exception exception)
@@ -31,9 +43,9 @@ internal sealed partial class ClusterFront
             throw;
         }
 
-        activity?.SetJobId(id);
+        activity?.SetJobId(receipt!.Id);
         Feed.JobMetrics?.CountSent(queue);
-        return id;
+        return receipt!;
     }
 
     public ValueTask<JobResult> WaitForJobAsync(string id, CancellationToken cancel = default) =>

@@ -1,6 +1,7 @@
 using System;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Primitives;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Native.Front;
@@ -11,8 +12,7 @@ internal interface IJobBackend
     /// <summary>Why a handler takes no jobs; null unless the agent refuses one.</summary>
     string? HandlerRefusal { get; }
 
-    /// <returns>The ID of the job.</returns>
-    ValueTask<string> SendJobAsync(OutgoingEvent job, CancellationToken cancel);
+    ValueTask<JobReceipt> SendJobAsync(OutgoingJob outgoing, CancellationToken cancel);
 
     ValueTask<JobResult> WaitForJobAsync(string id, CancellationToken cancel);
 
@@ -27,6 +27,10 @@ internal interface IJobBackend
         WorkRequest work, Func<ClusterJob, CancellationToken, ValueTask> handler, ClusterFeed feed,
         CancellationToken cancel);
 }
+
+/// <summary>A job with its checked <see cref="SendJobOptions"/>.</summary>
+/// <param name="Key">Empty for none.</param>
+internal sealed record OutgoingJob(OutgoingEvent Event, ByteString Key);
 
 /// <summary>A handler for jobs. Its disposal is a stop without a limit.</summary>
 internal interface IJobWorker : IAsyncDisposable

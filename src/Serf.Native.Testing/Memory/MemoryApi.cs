@@ -52,21 +52,17 @@ internal sealed class MemoryApi(MemoryHost host, SerfNode node, MemoryHandlers h
         new("runtime", Tags.From([new(ByteString.FromText("version"), ByteString.FromText("dotnet"))])),
     ];
 
-    public void Publish(EventRequest request, Action<EventId, EventRejection?> sent)
+    public void Publish(EventRequest request, Action<EventReceipt, EventRejection?> sent)
     {
         _publishCount++;
-        node.SendUserEvent(
-            request.Name.Span,
-            request.Payload,
-            request.Coalesce,
-            request.Lifetime,
-            (id, rejection) =>
+        node.Send(
+            request.Order,
+            (receipt, rejection) =>
             {
                 _publishCount--;
-                sent(id, rejection);
+                sent(receipt, rejection);
             },
-            host.Now,
-            trace: request.Trace);
+            host.Now);
     }
 
     public string? FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IResultSink sink)

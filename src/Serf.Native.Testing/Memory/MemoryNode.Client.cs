@@ -20,8 +20,8 @@ internal sealed partial class MemoryNode : IJobBackend
     public string? HandlerRefusal =>
         _client is { IsCompletedSuccessfully: true } client ? client.Result.HandlerRefusal : null;
 
-    public async ValueTask<string> SendJobAsync(OutgoingEvent job, CancellationToken cancel) =>
-        await (await ClientAsync(cancel).ConfigureAwait(false)).SendJobAsync(job, cancel).ConfigureAwait(false);
+    public async ValueTask<JobReceipt> SendJobAsync(OutgoingJob outgoing, CancellationToken cancel) =>
+        await (await ClientAsync(cancel).ConfigureAwait(false)).SendJobAsync(outgoing, cancel).ConfigureAwait(false);
 
     public async ValueTask<JobResult> WaitForJobAsync(string id, CancellationToken cancel) =>
         await (await ClientAsync(cancel).ConfigureAwait(false)).WaitForJobAsync(id, cancel).ConfigureAwait(false);

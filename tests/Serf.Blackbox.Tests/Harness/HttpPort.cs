@@ -64,6 +64,9 @@ public sealed class HttpPort : IDisposable
     public (int Status, string Body) Post(string path, string body) =>
         Ask(new HttpRequestMessage(HttpMethod.Post, path) { Content = new StringContent(body) });
 
+    public (int Status, string Body) Post(string path, string body, string key) => Ask(
+        new HttpRequestMessage(HttpMethod.Post, path) { Content = new StringContent(body), Headers = { { "Idempotency-Key", key } } });
+
     /// <summary>Reads an event stream in the background, once.</summary>
     public HttpPort Follow(string path, string lastEvent = "")
     {

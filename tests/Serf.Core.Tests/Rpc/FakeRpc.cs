@@ -144,10 +144,10 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
     public EventRejectionKind RefusalKind { get; set; }
 
-    public void Publish(EventRequest request, Action<EventId, EventRejection?> sent)
+    public void Publish(EventRequest request, Action<EventReceipt, EventRejection?> sent)
     {
         Calls.Add("publish " + request.Name);
-        sent(new EventId(5, 6), Refused());
+        sent(new EventReceipt(new EventId(5, 6)), Refused());
     }
 
     public string? FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IResultSink sink)

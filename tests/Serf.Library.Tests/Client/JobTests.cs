@@ -99,6 +99,20 @@ public sealed class JobTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task An_agent_that_would_ignore_the_key_gets_no_job()
+    {
+        (AgentProcess agent, _) = await StartAsync("a");
+        using RpcRelay relay = new(agent.RpcAddress) { HiddenKey = "Keys" };
+        ISerfCluster client = await _fixture.ConnectAsync(new() { Address = relay.Address });
+
+        ClusterException error = await Assert.ThrowsAsync<ClusterException>(
+            () => client.SendJobAsync("q", "x", new SendJobOptions { Key = "k" }).AsTask());
+
+        Assert.Equal(ClusterError.Unsupported, error.Error);
+        Assert.DoesNotContain("publish", relay.Requests, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Waits_share_one_further_connection_and_ask_only_the_node_of_the_job()
     {
         (AgentProcess agent, ISerfCluster worker) = await StartAsync("a");

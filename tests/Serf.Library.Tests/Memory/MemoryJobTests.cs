@@ -46,6 +46,34 @@ public sealed class MemoryJobTests : IAsyncDisposable
     }
 
     [Fact(Timeout = Limit)]
+    public async Task A_job_with_a_key_runs_once_and_its_repeat_has_its_result()
+    {
+        ISerfCluster a = await _test.AddAsync("a");
+        int runCount = 0;
+        await a.HandleJobsAsync("q", (job, _) =>
+        {
+            job.Output = $"run {Interlocked.Increment(ref runCount)}";
+            return default;
+        });
+        SendJobOptions options = new() { Key = "order-17" };
+        JobReceipt first = await a.SendJobAsync("q", "x", options);
+        await a.WaitForJobAsync(first.Id);
+
+        JobReceipt repeat = await a.SendJobAsync("q", "x", options);
+        JobReceipt other = await a.SendJobAsync("q", "x", new SendJobOptions { Key = "order-18" });
+
+        Assert.Equal((false, true, false), (first.IsRepeat, repeat.IsRepeat, other.IsRepeat));
+        Assert.Equal("run 2", (await a.WaitForJobAsync(other.Id)).Output);
+        Assert.Equal((first.Id, "run 1"), (repeat.Id, (await a.WaitForJobAsync(repeat.Id)).Output));
+        await Assert.ThrowsAsync<ArgumentException>(
+            () => a.SendJobAsync("q", "x", new SendJobOptions { Key = "" }).AsTask());
+
+        // A program that was written before the options still compiles to the call without them.
+        Assert.IsType<string>(await a.SendJobAsync("q", "x", default));
+        Assert.IsType<string>(await a.SendJobAsync("q", new byte[1], default));
+    }
+
+    [Fact(Timeout = Limit)]
     public async Task Each_job_runs_once_although_packets_are_lost_and_may_have_9_kB()
     {
         ISerfCluster a = await _test.AddAsync("a"), b = await _test.AddAsync("b");

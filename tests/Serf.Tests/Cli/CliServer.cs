@@ -208,11 +208,11 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
 
     public List<HistoryEntry> Entries { get; } = [];
 
-    public void Publish(EventRequest request, Action<EventId, EventRejection?> sent)
+    public void Publish(EventRequest request, Action<EventReceipt, EventRejection?> sent)
     {
         Calls.Add("publish " + request.Name);
         sent(
-            IdOf(request),
+            new EventReceipt(IdOf(request)),
             Judge?.Invoke(request) is { } full
                 ? new(EventRejectionKind.Overload, full)
                 : EventRejection.Invalid(Refusal));

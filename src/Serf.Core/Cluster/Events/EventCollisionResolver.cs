@@ -113,8 +113,9 @@ internal sealed class EventCollisionResolver(NodeContext node, Action<UserEvent,
             return false;
         }
 
-        // Events with the same signature are one event, and a copy would be refused as a replay.
-        if (isOwn && sender < _self && Signature.IndexIn(message.Name) < 0)
+        // Events with the same signature are one event, and a copy would be refused as a replay. Jobs with the
+        // same key are one job too.
+        if (isOwn && sender < _self && Signature.IndexIn(message.Name) < 0 && !KeyMark.IsIn(message.Name))
         {
             RecordCollision(id, message, now);
         }

@@ -78,20 +78,9 @@ internal sealed class UserEventProcessor(
         ByteString marked = TracedName(message, MarkedName(message), trace);
         if (stored is not null)
         {
-            stored.Send(
-                marked.IsEmpty ? ByteString.Copy(name) : marked,
-                payload,
-                coalesce,
-                lifetime,
-                (sent, unwritten) =>
-                {
-                    Spread(sent, now);
-                    node.Later(_ => onCompleted(
-                        sent?.Id ?? default,
-                        unwritten is null ? null : new EventRejection(EventRejectionKind.Unwritten, unwritten)));
-                },
-                now,
-                isAwaited: isAwaited);
+            ByteString wireName = marked.IsEmpty ? ByteString.Copy(name) : marked;
+            EventOrder order = new(wireName, payload, coalesce) { Lifetime = lifetime, IsAwaited = isAwaited };
+            SendStored(order, onCompleted, now);
         }
         else
         {
@@ -100,6 +89,35 @@ internal sealed class UserEventProcessor(
             rejection = SendNow(message, payload, now, out EventId id);
             onCompleted(id, rejection);
         }
+    }
+
+    /// <summary>As <see cref="Send"/>, on a node with an event store, for a job that is new by its key.</summary>
+    /// <param name="keyedName">The name with its <see cref="KeyMark"/>.</param>
+    public void SendKeyed(
+        in EventOrder order, ByteString keyedName, Action<EventId, EventRejection?> onCompleted, Instant now)
+    {
+        UserEventMessage message = new()
+        {
+            LamportTime = eventState.Clock.Time,
+            Name = order.WireName.Span,
+            Payload = order.Payload,
+            Coalesce = order.Coalesce,
+        };
+        if ((Error(message) ?? node.Observer.RejectionOf(message.Name, order.Payload)) is { } rejection)
+        {
+            onCompleted(default, rejection);
+            return;
+        }
+
+        message.Name = keyedName.Span;
+        int excess = LongestSizeOf(message) - Limits.UserEventSizeMax;
+        if (excess > 0)
+        {
+            onCompleted(default, EventRejection.OfKey($"the job is {excess} bytes too large to have a key"));
+            return;
+        }
+
+        SendStored(order with { WireName = keyedName }, onCompleted, now);
     }
 
     /// <summary>
@@ -157,6 +175,22 @@ internal sealed class UserEventProcessor(
             }
         }
     }
+
+    private void SendStored(in EventOrder order, Action<EventId, EventRejection?> onCompleted, Instant now) =>
+        stored!.Send(
+            order.WireName,
+            order.Payload,
+            order.Coalesce,
+            order.Lifetime,
+            (sent, unwritten) =>
+            {
+                Spread(sent, now);
+                node.Later(_ => onCompleted(
+                    sent?.Id ?? default,
+                    unwritten is null ? null : new EventRejection(EventRejectionKind.Unwritten, unwritten)));
+            },
+            now,
+            isAwaited: order.IsAwaited);
 
     // Used on a node without an event store. The sender's name does not count towards the size limit.
     private EventRejection? SendNow(UserEventMessage message, byte[]? payload, Instant now, out EventId id)

@@ -49,7 +49,14 @@ internal sealed class CompletionIndex(long countMax)
     /// <summary>The blocks in the order in which they were begun.</summary>
     public IReadOnlyCollection<ulong> Blocks => _blockOrder;
 
-    public static ulong KeyOf(EventId id) => (id.Time << (64 - TimeBits)) | (id.Hash >> TimeBits);
+    public static ulong KeyOf(EventId id) => (id.Time << (64 - TimeBits)) | HashBitsOf(id);
+
+    /// <summary>The part of a job's hash that its tombstone has.</summary>
+    public static ulong HashBitsOf(EventId id) => id.Hash >> TimeBits;
+
+    /// <summary>What a tombstone says about the ID of its job.</summary>
+    public static (ulong Time, ulong HashBits) PartsOf(ulong block, ulong key) =>
+        ((block * BlockChecksums.BlockSize) + (key >> (64 - TimeBits)), key & (ulong.MaxValue >> TimeBits));
 
     public bool Contains(EventId id) =>
         _blocks.TryGetValue(BlockChecksums.BlockOf(id.Time), out List<ulong>? keys)

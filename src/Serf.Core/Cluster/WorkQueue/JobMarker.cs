@@ -52,6 +52,9 @@ internal sealed class JobMarker(
         }
     }
 
+    // A node that has never met its cluster marks only what it knows to be a job.
+    private MarkSupport KnownSupport => eventState.IsContacted ? Support : _lastSupport ?? MarkSupport.AsTarget;
+
     public void OnMemberEvent(SerfEventKind kind, ClusterMember member)
     {
         ByteString name = member.Name;
@@ -99,11 +102,9 @@ internal sealed class JobMarker(
             return default;
         }
 
-        // A node that has never met its cluster marks only what it knows to be a job.
-        MarkSupport support = eventState.IsContacted ? Support : _lastSupport ?? MarkSupport.AsTarget;
         bool isRoomy = (sent.Target?.Filters.Count ?? 0) + (sent.Rollout == default ? 0 : 1) < EventTarget.TagCountMax;
         MarkSupport needed = isJob && isRoomy ? MarkSupport.AsTarget : MarkSupport.Full;
-        if (support >= needed && IsWellFormed(sent))
+        if (KnownSupport >= needed && IsWellFormed(sent))
         {
             _mark ??= new SenderMark(node.Random.NextUInt64());
             if (_lastMarked.IsEmpty)
@@ -122,6 +123,24 @@ internal sealed class JobMarker(
         return default;
     }
 
+    /// <returns>Null, or why some member would not run this job with a <see cref="KeyMark"/>.</returns>
+    public string? ObstacleOfKey(UserEvent unsent)
+    {
+        if (KnownSupport == MarkSupport.None)
+        {
+            string member = _withoutTargets.Count > 0 ? _withoutTargets.Min.ToString() : "a member";
+            return $"a key needs Serf.Native on all members, and {member} does not show it";
+        }
+
+        const int FilterCountMax = EventTarget.TagCountMax - KeyMark.FilterCount;
+        if (unsent.Target?.Filters.Count > FilterCountMax)
+        {
+            return $"a job with a key takes at most {FilterCountMax} tag filters";
+        }
+
+        return null;
+    }
+
     /// <summary>A job has run on this node.</summary>
     public void OnRun(Job job)
     {
@@ -131,8 +150,8 @@ internal sealed class JobMarker(
         }
     }
 
-    // Earlier releases would read further bytes after a malformed name or target as something else.
-    private static bool IsWellFormed(UserEvent sent) =>
+    /// <summary>Earlier releases would read further bytes after a malformed name or target as something else.</summary>
+    public static bool IsWellFormed(UserEvent sent) =>
         !sent.Name.Span.Contains((byte)0) && sent.Target is null or { Error: null, IsEverybody: false };
 
     /// <summary>Logs, once, that a queue has or may have jobs without a mark.</summary>

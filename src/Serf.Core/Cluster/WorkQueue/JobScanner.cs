@@ -33,6 +33,9 @@ internal sealed class JobScanner(
 
     public bool IsScanning => _scanCount > 0;
 
+    /// <summary>The table has the jobs of the last agent, except those in a file that awaits its repair.</summary>
+    public bool HasReadPast { get; private set; }
+
     private JobJournal Journal => table.Journal!;
 
     /// <param name="end">The position after the last event at the start.</param>
@@ -44,7 +47,7 @@ internal sealed class JobScanner(
         List<JobQueue> known = table.Queues.FindAll(static queue => queue.IsDeclared);
         Scan(
             Math.Max(Journal.Progress.Position, inheritedEnd), end, static _ => true, Recover, EndRecovery,
-            awaitsRepairs: true);
+            awaitsRepairs: true, onRead: () => HasReadPast = true);
         unhandled.Refresh(start);
         foreach (JobQueue queue in table.Queues.FindAll(static one => one.HasWaiting))
         {
@@ -365,9 +368,10 @@ internal sealed class JobScanner(
     /// <param name="isWanted">Runs on the thread of the store.</param>
     /// <param name="take">Receives each wanted event, under the time at which other nodes know it.</param>
     /// <param name="awaitsRepairs">The events of a damaged file are taken last, when it has been repaired.</param>
+    /// <param name="onRead">Runs when only those are left.</param>
     private void Scan(
         ulong from, ulong to, Predicate<UserEvent> isWanted, Action<UserEvent, Instant> take,
-        Action<Instant> onCompleted, bool awaitsRepairs = false)
+        Action<Instant> onCompleted, bool awaitsRepairs = false, Action? onRead = null)
     {
         long sizeBefore = table.JobSize;
         int openCount = 1;
@@ -393,6 +397,11 @@ internal sealed class JobScanner(
             return now =>
             {
                 AddScanned(events, completions, take, now);
+                if (isOver && end == to)
+                {
+                    onRead?.Invoke();
+                }
+
                 if (!isOver)
                 {
                     openCount += isPostponed ? 1 : 0;

@@ -16,6 +16,7 @@ internal sealed partial class JobTable(long room)
 {
     private readonly JobSet _jobs = [];
     private readonly Dictionary<ByteString, JobQueue> _byName = new(ByteString.Comparer);
+    private KeyIndex? _keys;
 
     /// <summary>Null without an event store, and while the journal is being read.</summary>
     public JobJournal? Journal { get; set; }
@@ -29,6 +30,9 @@ internal sealed partial class JobTable(long room)
     public SortedSet<Job> Expiring { get; } = new(Job.ByExpiry);
 
     public CompletionIndex Completions { get; } = new(room / 32);
+
+    /// <summary>Built at its first use, so that a node whose senders have no keys does not pay for it.</summary>
+    public KeyIndex Keys => _keys ??= new KeyIndex(_jobs, Completions);
 
     /// <summary>Over the jobs of the declared queues, with their states.</summary>
     public BlockChecksums JobSums { get; } = new();
@@ -145,12 +149,13 @@ internal sealed partial class JobTable(long room)
     /// <returns>The job, if it was open.</returns>
     public Job? End(JobCompletion completion)
     {
+        Job? job = Find(completion.Id);
         if (Completions.Add(completion.Id))
         {
             Journal?.Write(completion);
+            _keys?.AddEnded(completion.Id, job);
         }
 
-        Job? job = Find(completion.Id);
         if (job is not null)
         {
             Unlink(job);
@@ -171,6 +176,7 @@ internal sealed partial class JobTable(long room)
         List<Job> ended = added.Length == 0 ? [] : JobsOf(block, static _ => true);
         ended.RemoveAll(job => !Completions.Contains(job.Id));
         ended.ForEach(Unlink);
+        _keys?.AddEnded(block, added);
         Journal?.Write(block, added);
         return ended;
     }
@@ -184,6 +190,7 @@ internal sealed partial class JobTable(long room)
         {
             Completions.Remove(stored);
             Completions.Add(sent);
+            _keys?.RetimeEnded(stored, time);
         }
 
         if (Find(stored) is { } job)
@@ -244,6 +251,7 @@ internal sealed partial class JobTable(long room)
         bool isNew = _jobs.Add(job);
         Invariant.Holds(isNew, "each job has its own ID");
         Count(job, isAdded: true, moves: true);
+        _keys?.AddOpen(job);
     }
 
     /// <summary>Removes a job without a tombstone.</summary>
@@ -252,6 +260,7 @@ internal sealed partial class JobTable(long room)
         bool wasLinked = _jobs.Remove(job);
         Invariant.Holds(wasLinked, "only a job of the table leaves it");
         Count(job, isAdded: false, moves: true);
+        _keys?.RemoveOpen(job);
         if (job.Queue.Open.Count == 0)
         {
             job.Queue.Pages.Close();

@@ -1,4 +1,5 @@
 using System;
+using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store.Pipeline;
@@ -61,6 +62,7 @@ internal static class RpcErrors
         ("no live member has an event store", RpcErrorKind.MissingFeature),
         ("the agent cannot vote", RpcErrorKind.MissingFeature),
         ("an event for some nodes only needs", RpcErrorKind.MissingFeature),
+        (EventRejection.UnusableKeyPrefix, RpcErrorKind.MissingFeature),
         ("no member is named", RpcErrorKind.BadTarget),
         ("no member matches", RpcErrorKind.BadTarget),
         (RpcNames.NotReady, RpcErrorKind.NotReady),

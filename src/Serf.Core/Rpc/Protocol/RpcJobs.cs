@@ -90,6 +90,9 @@ internal record struct QueueList(
     /// <summary>The agent knows <see cref="EventRequest.IsJob"/>. Earlier releases skip that key.</summary>
     public bool Declares { get; set; }
 
+    /// <summary>The agent knows <see cref="EventRequest.Key"/>. Earlier releases would send each repeat.</summary>
+    public bool TakesKeys { get; set; }
+
     /// <inheritdoc cref="IJobQueues.HasSuccessor"/>
     public bool HasSuccessor { get; set; }
 
@@ -102,6 +105,7 @@ internal record struct QueueList(
         Declares = fields.Flag(5, "Declares"u8, Declares, isOptional: true);
         IsDraining = fields.Flag(1, "Draining"u8, IsDraining);
         HeldCount = fields.Number(2, "Held"u8, HeldCount);
+        TakesKeys = fields.Flag(7, "Keys"u8, TakesKeys, isOptional: true);
         NotReadyReason = fields.Text(4, "Obstacle"u8, NotReadyReason);
         Pause = fields.Text(3, "Pause"u8, Pause);
         Queues = fields.Records(0, "Queues"u8, Queues);

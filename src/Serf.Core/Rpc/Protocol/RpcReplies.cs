@@ -302,9 +302,13 @@ internal record struct RotateKeysReply(IReadOnlyList<ByteString> Lines) : IRecor
 /// <param name="Warning">See <see cref="SendWarning"/>; null for none.</param>
 internal record struct PublishReply(string Id, string? Warning = null) : IRecord
 {
+    /// <summary>Nothing was sent, and the ID is that of the first job with the request's key.</summary>
+    public bool IsRepeat { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Id = fields.Text(0, "ID"u8, Id);
+        IsRepeat = fields.Flag(2, "Repeat"u8, IsRepeat, isOptional: true);
         if (fields.Includes(Warning is not null))
         {
             Warning = fields.Text(1, "Warning"u8, Warning ?? "") is { Length: > 0 } text ? text : null;

@@ -55,6 +55,13 @@ internal record struct EventRequest(
     /// <summary>Only with <see cref="IsJob"/>: the sender's W3C <c>traceparent</c>; empty for none.</summary>
     public ByteString Trace { get; set; }
 
+    /// <summary>See <see cref="EventOrder.Key"/>. Ask for <see cref="QueueList.TakesKeys"/> first.</summary>
+    public ByteString Key { get; set; }
+
+    /// <summary>What the node sends, once <see cref="Target"/> is part of the name.</summary>
+    public readonly EventOrder Order =>
+        new(Name, Payload, Coalesce) { Lifetime = Lifetime, IsAwaited = IsAwaited, Trace = Trace, Key = Key };
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         if (fields.Includes(IsAwaited))
@@ -70,6 +77,7 @@ internal record struct EventRequest(
         IsChecked = fields.Flag(8, "Checked"u8, IsChecked, isOptional: true);
         Coalesce = fields.Flag(2, "Coalesce"u8, Coalesce);
         IsJob = fields.Flag(6, "Job"u8, IsJob, isOptional: true);
+        Key = fields.Includes(!Key.IsEmpty) ? fields.Text(9, "Key"u8, Key) : default;
         if (fields.Includes(Lifetime != 0))
         {
             Lifetime = fields.Number(3, "Lifetime"u8, Lifetime);
@@ -94,12 +102,16 @@ internal record struct PublishToRequest(
 {
     public static int EntryCountMax => Limits.RpcListCountMax;
 
+    /// <inheritdoc cref="EventRequest.Key"/>
+    public ByteString Key { get; set; }
+
     public readonly EventRequest Event => new(Name, Payload, Coalesce, Lifetime)
     {
         Target = new EventTarget(FilterNodes ?? [], FilterTags ?? Tags.Empty),
         IsAwaited = IsAwaited,
         IsChained = IsChained,
         IsChecked = IsChecked,
+        Key = Key,
     };
 
     void IRecord.Visit<TFields>(ref TFields fields)
@@ -118,6 +130,7 @@ internal record struct PublishToRequest(
         Coalesce = fields.Flag(2, "Coalesce"u8, Coalesce);
         FilterNodes = fields.Texts(4, "FilterNodes"u8, FilterNodes);
         FilterTags = fields.Tags(5, "FilterTags"u8, FilterTags);
+        Key = fields.Includes(!Key.IsEmpty) ? fields.Text(9, "Key"u8, Key) : default;
         Lifetime = fields.Number(3, "Lifetime"u8, Lifetime);
         Name = fields.Text(0, "Name"u8, Name);
         Payload = fields.Bytes(1, "Payload"u8, Payload);

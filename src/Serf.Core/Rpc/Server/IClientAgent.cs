@@ -178,8 +178,8 @@ internal interface IClientAgent
     IReadOnlyList<KeyValuePair<string, Tags>> Stats();
 
     /// <summary>Sends an event whose handlers the client wants to follow.</summary>
-    /// <param name="sent">Called with the ID of the event, and null or why it was refused.</param>
-    void Publish(EventRequest request, Action<EventId, EventRejection?> sent);
+    /// <param name="sent">Called with the receipt, and null or why the event was refused.</param>
+    void Publish(EventRequest request, Action<EventReceipt, EventRejection?> sent);
 
     /// <returns>Null, or the reason why the request was refused. The sink then receives nothing.</returns>
     string? FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IResultSink sink);

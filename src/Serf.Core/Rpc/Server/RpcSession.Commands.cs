@@ -218,11 +218,12 @@ internal sealed partial class RpcSession
         ulong sequence = _header.Sequence;
         string? refusalBySome = request.IsChecked ? _agent.RefusalBySome(request) : null;
         HoldFiles(request.Target);
-        _agent.Publish(request, (id, rejection) =>
+        _agent.Publish(request, (receipt, rejection) =>
         {
             _wasEventTooMany |= rejection?.Kind == EventRejectionKind.Overload;
             string? warning = SendWarning.Of(rejection is null && _agent.HoldsOnlyCopy, refusalBySome);
-            Send(rejection?.Text, sequence, new PublishReply(rejection is null ? id.ToString() : "", warning));
+            string id = rejection is null ? receipt.Id.ToString() : "";
+            Send(rejection?.Text, sequence, new PublishReply(id, warning) { IsRepeat = receipt.IsRepeat });
         });
     }
 

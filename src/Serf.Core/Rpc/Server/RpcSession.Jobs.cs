@@ -22,6 +22,7 @@ internal sealed partial class RpcSession
         Queues.NotReadyReason)
     {
         Declares = true,
+        TakesKeys = true,
         HasSuccessor = _agent.Jobs.HasSuccessor,
     });
 

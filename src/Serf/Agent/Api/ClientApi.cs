@@ -270,7 +270,7 @@ internal sealed class ClientApi(
 
     IReadOnlyList<MemberInfo> IClientAgent.PrunedMembers() => _node.PrunedMembers();
 
-    void IClientAgent.Publish(EventRequest request, Action<EventId, EventRejection?> sent)
+    void IClientAgent.Publish(EventRequest request, Action<EventReceipt, EventRejection?> sent)
     {
         if (request.Target?.Bytes == ClosingEvent.Target.Bytes)
         {
@@ -296,7 +296,7 @@ internal sealed class ClientApi(
         Send(request, sent);
     }
 
-    private void PublishClosing(EventRequest request, Action<EventId, EventRejection?> sent)
+    private void PublishClosing(EventRequest request, Action<EventReceipt, EventRejection?> sent)
     {
         bool isValid = new UserEvent(0, request.Name, null, coalesce: false).IsClosing
             && request.Payload?.Length <= Limits.UserEventSizeMax && ClosingEvent.Parse(request.Payload) is not null;
@@ -306,7 +306,7 @@ internal sealed class ClientApi(
         }
         else if (_node.MembersOfCluster(MonotonicClock.Now).Any(MayMistakeClosing))
         {
-            sent(router.RecordClosing(request.Name, request.Payload), null);
+            sent(new EventReceipt(router.RecordClosing(request.Name, request.Payload)), null);
         }
         else
         {
@@ -441,20 +441,19 @@ internal sealed class ClientApi(
         return Math.Max(count, 0);
     }
 
-    private void Send(EventRequest request, Action<EventId, EventRejection?> onCompleted) => _node.SendUserEvent(
-        request.Name.Span, request.Payload, request.Coalesce, request.Lifetime,
-        (id, rejection) =>
+    private void Send(EventRequest request, Action<EventReceipt, EventRejection?> onCompleted) => _node.Send(
+        request.Order,
+        (receipt, rejection) =>
         {
             RecordRejection(rejection);
-            onCompleted(id, rejection);
+            onCompleted(receipt, rejection);
         },
-        MonotonicClock.Now,
-        request.IsAwaited,
-        request.Trace);
+        MonotonicClock.Now);
 
     private void RecordRejection(EventRejection? rejection)
     {
-        if (rejection is not null)
+        // Over HTTP, an event whose key cannot be used is sent all the same.
+        if (rejection is { Kind: not EventRejectionKind.UnusableKey })
         {
             if (rejection.Kind == EventRejectionKind.Overload)
             {

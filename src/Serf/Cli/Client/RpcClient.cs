@@ -593,7 +593,10 @@ internal sealed class RpcClient(IConnection connection, TimeSpan responseTimeout
 
     private static PublishToRequest Targeted(in EventRequest request, EventTarget target) => new(
         request.Name, request.Payload, request.Coalesce, request.Lifetime, target.WireNodes, target.WireTags,
-        request.IsAwaited, request.IsChained, request.IsChecked);
+        request.IsAwaited, request.IsChained, request.IsChecked)
+    {
+        Key = request.Key,
+    };
 
     private static T Read<T>(RpcResponse response, BodyReader<T> read) =>
         read(response.Body, out T value) == ReadStatus.Ok

@@ -7,6 +7,7 @@ using Serf.Cli.Formatting;
 using Serf.Cli.Kept;
 using Serf.Cli.Lines;
 using Serf.Cli.Parsing;
+using Serf.Cli.Queues;
 using Serf.Cli.Results;
 using Serf.Cli.Rollouts;
 using Serf.Cli.Run;
@@ -43,6 +44,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     private readonly RolloutFlags _rollout = new(flags);
     private readonly HealthFlags _health = new(flags, hasCheck: false);
     private readonly SignFlag _sign = new(flags);
+    private readonly KeyFlag _key = new(flags);
     private readonly OnlyCopyNotice _onlyCopy = new();
     private string _name = "";
     private string? _payload;
@@ -78,6 +80,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                                     node that comes back later skips the event.
                                     Default: no limit; 24h with -sign; or
                                     event_store_age if serf signs by itself.
+        {{KeyFlag.Help}}
         {{SignFlag.AutomaticHelp}}
         {{DryRun.Help}}
 
@@ -214,6 +217,11 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse("-force needs -keep.");
         }
 
+        if (_key.IsSet)
+        {
+            CheckKey(context, isOneJob: !_stdin.Value && !isRetry && !isRollout);
+        }
+
         using SigningKey? key =
             _dryRun.Value || _keep.Value ? null : _sign.Open(context, () => SharedClient(context, Failure));
         bool waits = !_stdin.Value && (isRetry || isRollout || _wait.IsSet || _follow.Value);
@@ -339,6 +347,23 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         return expectation ?? KeptPlanner.Expectation;
     }
 
+    private void CheckKey(CliContext context, bool isOneJob)
+    {
+        // A variable that is not set must not turn the protection off.
+        if (_key.Value.IsEmpty)
+        {
+            throw Misuse("-key must not be empty.");
+        }
+
+        // With one key for all lines, the second of two equal lines would be dropped.
+        if (!isOneJob)
+        {
+            throw Misuse("-key is for one job, and cannot be used with -stdin, -retry, -batch or -keep.");
+        }
+
+        KeyFlag.RequireAgent(SharedClient(context, "Error sending event: "));
+    }
+
     private void CheckStdin(CliContext context, bool isRollout)
     {
         string? conflict = _payload is not null ? "a payload"
@@ -447,6 +472,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         {
             PublishReply sent = _sign.Publish(client, Request(target) with { IsAwaited = true });
             _onlyCopy.Write(context, sent.Warning);
+            _key.Record(context, sent);
             follow.Id = sent.Id;
         }
 
@@ -515,7 +541,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         string? id;
         try
         {
-            id = Send(context, request, wantsId: context.IsTerminal || _printsId.Value || isJson);
+            id = Send(context, request, wantsId: context.IsTerminal || _printsId.Value || isJson || _key.IsSet);
         }
         catch (RpcClientException exception) when (exception.Kind == RpcErrorKind.RefusedByAll)
         {
@@ -543,8 +569,18 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         if (isJson)
         {
             using JsonWriter json = new();
-            json.BeginObject().Text("event"u8, _name).Text("id"u8, id);
-            return json.Key("coalesce"u8).Bool(_coalesce.Value).EndObject().ToString();
+            json.BeginObject().Text("event"u8, _name).Text("id"u8, id).Key("coalesce"u8).Bool(_coalesce.Value);
+            if (_key.IsSet)
+            {
+                json.Key("repeat"u8).Bool(_key.IsRepeat);
+            }
+
+            return json.EndObject().ToString();
+        }
+
+        if (_key.IsRepeat)
+        {
+            return $"Event '{_name}' is a repeat of {id}";
         }
 
         string merged = _coalesce.Value ? "true" : "false";
@@ -566,6 +602,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         {
             PublishReply reply = _sign.Publish(client, request);
             _onlyCopy.Write(context, reply.Warning);
+            _key.Record(context, reply);
             _sign.WarnOfClock(context, reply);
             if (request.Target is { Filters.Count: > 0 } target && MemberHints.MembersOrNull(client) is { } members)
             {
@@ -606,5 +643,6 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         (uint)Math.Min(Math.Ceiling(_expires.Value.TotalSeconds), uint.MaxValue))
     {
         Target = target.Bytes.IsEmpty ? null : target,
+        Key = _key.Value,
     };
 }

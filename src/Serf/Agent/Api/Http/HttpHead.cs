@@ -54,6 +54,12 @@ internal ref struct HttpHead
 
     public ReadOnlySpan<byte> LastEventId { get; private set; }
 
+    /// <summary>The value of the last header <c>Idempotency-Key</c>.</summary>
+    public ReadOnlySpan<byte> Key { get; private set; }
+
+    /// <summary>How often that header comes. Earlier releases ignore it, so no form of it is refused.</summary>
+    public int KeyCount { get; private set; }
+
     /// <summary>The client waits for <c>100 Continue</c> before it sends the body.</summary>
     public bool AwaitsContinue { get; private set; }
 
@@ -186,6 +192,7 @@ internal ref struct HttpHead
             13 when Is(name, "authorization"u8) => TakeOnce("Authorization", value, ref Authorization),
             13 when Is(name, "last-event-id"u8) => TakeLastEvent(value),
             14 when Is(name, "content-length"u8) => TakeLength(value),
+            15 when Is(name, "idempotency-key"u8) => TakeKey(value),
             17 when Is(name, "transfer-encoding"u8) =>
                 new HttpError(411, "a body needs the header Content-Length"),
             _ => null,
@@ -208,6 +215,13 @@ internal ref struct HttpHead
     private HttpError? TakeLastEvent(ReadOnlySpan<byte> value)
     {
         LastEventId = value;
+        return null;
+    }
+
+    private HttpError? TakeKey(ReadOnlySpan<byte> value)
+    {
+        Key = value;
+        KeyCount++;
         return null;
     }
 

@@ -19,6 +19,12 @@ internal sealed class HttpRequest(HttpSession session, HttpParameters parameters
     /// <summary>The header Last-Event-ID; empty for none.</summary>
     public string LastEventId { get; init; } = "";
 
+    /// <inheritdoc cref="HttpHead.Key"/>
+    public ByteString Key { get; init; }
+
+    /// <inheritdoc cref="HttpHead.KeyCount"/>
+    public int KeyCount { get; init; }
+
     public Instant Now { get; init; }
 
     /// <summary>The client has sent the read-only token.</summary>

@@ -99,6 +99,8 @@ internal sealed class HttpRouter(
             Name = name,
             Body = body.IsEmpty ? null : body.ToArray(),
             LastEventId = ByteText.FromBytes(head.LastEventId),
+            Key = head.Key.IsEmpty ? default : ByteString.Copy(head.Key),
+            KeyCount = head.KeyCount,
             Now = now,
             IsReadOnly = AccessOf(route, head) == ClientAccess.ReadOnly,
         });

@@ -629,7 +629,7 @@ public sealed class RpcServerTests : IDisposable
 
         public IReadOnlyList<KeyValuePair<string, Tags>> Stats() => [];
 
-        public void Publish(EventRequest request, Action<EventId, EventRejection?> sent) => sent(default, null);
+        public void Publish(EventRequest request, Action<EventReceipt, EventRejection?> sent) => sent(default, null);
 
         public string? FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IResultSink sink) => "no";
 

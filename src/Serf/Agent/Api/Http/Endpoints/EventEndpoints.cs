@@ -160,10 +160,11 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
             Target = target,
             IsAwaited = wait > TimeSpan.Zero,
         };
-        agent.Publish(order, (id, rejected) =>
+        IdempotencyKey key = new(request);
+        key.Publish(agent, order, (receipt, rejected) =>
         {
             string? refusal = wait == TimeSpan.Zero ? agent.RefusalBySome(order) : null;
-            string sent = ReceiptOf(id, SendWarning.Of(agent.HoldsOnlyCopy, refusal));
+            string sent = ReceiptOf(receipt, key, SendWarning.Of(agent.HoldsOnlyCopy, refusal));
             if (rejected is not null)
             {
                 request.Session.Reject(HttpError.Of(rejected));
@@ -175,7 +176,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
             else if (!request.IsGone)
             {
                 new RunFeed(request.Session, agent, feeds, wait, counts) { IsNew = true, Tail = tail }
-                    .Start(id, isKnown: true, sent);
+                    .Start(receipt.Id, isKnown: true, sent);
             }
         });
         return null;
@@ -221,11 +222,16 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
         return new HttpError(403, RpcNames.RefusedByAll + reason + advice);
     }
 
-    private static string ReceiptOf(EventId id, string? warning)
+    private static string ReceiptOf(EventReceipt receipt, IdempotencyKey key, string? otherWarning)
     {
         using JsonWriter json = new();
-        json.BeginObject().Text("id"u8, id.ToString());
-        if (warning is not null)
+        json.BeginObject().Text("id"u8, receipt.Id.ToString());
+        if (key.IsUsed)
+        {
+            json.Key("repeat"u8).Bool(receipt.IsRepeat);
+        }
+
+        if (key.AddWarningTo(otherWarning) is { } warning)
         {
             json.Text("warning"u8, warning);
         }

@@ -1,0 +1,44 @@
+using System;
+using System.Text;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// The end of a keyed job's name on the wire (<c>docs/protocol/queue.md#keys</c>). It follows from the name, the key
+/// and the payload alone, so the IDs of equal sends have the same hash.
+/// </summary>
+/// <remarks>
+/// A <see cref="SenderMark"/> is too short to tell a million keys apart, and earlier releases would take any new
+/// filter for a target. So the digest has the place of a <see cref="TraceMark"/>, which they hide. Its parent ID is
+/// zero, which makes it no valid trace.
+/// </remarks>
+internal static class KeyMark
+{
+    /// <summary>The filters that the earliest releases see in it.</summary>
+    public const int FilterCount = 2;
+
+    private const string TraceEnd = "-0000000000000000-00";
+
+    // All nodes must compute the same digest, so the keys are public: "serf job key one" and "serf job key two".
+    private static readonly SipHash _first = new(0x73657266206A6F62, 0x206B6579206F6E65);
+    private static readonly SipHash _second = new(0x73657266206A6F62, 0x206B65792074776F);
+
+    // The end of the trace, and its empty expression.
+    private static readonly byte[] _filterEnd = [.. Encoding.ASCII.GetBytes(TraceEnd), 0];
+
+    /// <param name="wireName">Without a signature or a mark, and with a valid target or none.</param>
+    public static ByteString AddTo(ReadOnlySpan<byte> wireName, ReadOnlySpan<byte> key, ReadOnlySpan<byte> payload)
+    {
+        using ByteBuffer nameAndKey = new();
+        Varint.WriteText(wireName, nameAndKey);
+        nameAndKey.Write(key);
+        ulong first = _first.Of(nameAndKey.Written, payload);
+        ulong second = _second.Of(nameAndKey.Written, payload);
+        ByteString marked = new SenderMark(first).AddTo(wireName);
+        return TraceMark.AddTo(marked.Span, Encoding.ASCII.GetBytes($"00-{first:x16}{second:x16}{TraceEnd}"));
+    }
+
+    public static bool IsIn(ReadOnlySpan<byte> wireName) =>
+        SenderMark.IsIn(wireName) && wireName[..^SenderMark.Size].EndsWith(_filterEnd);
+}

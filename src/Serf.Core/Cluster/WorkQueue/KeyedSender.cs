@@ -1,0 +1,147 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Events;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>Sends a job with a key, unless this node knows it already (<c>docs/protocol/queue.md#keys</c>).</summary>
+/// <param name="writer">Null without an event store.</param>
+/// <param name="awaitsJobs">The table is about to get jobs that were sent before this node's start.</param>
+internal sealed class KeyedSender(
+    NodeContext node, JobTable table, JobMarker marker, UserEventProcessor events, StoreWriter? writer,
+    Func<bool> awaitsJobs)
+    : NodePart(node)
+{
+    // Jobs are postponed only in the first moments of an agent.
+    private static readonly TimeSpan _postponeInterval = TimeSpan.FromMilliseconds(10);
+
+    // The jobs on their way to the disk, which the table lacks, with the calls that have repeated them.
+    private readonly Dictionary<ByteString, List<Action<EventReceipt, EventRejection?>>> _unwritten =
+        new(ByteString.Comparer);
+
+    private List<Action<Instant>> _postponed = [];
+    private int _repeatCount;
+
+    /// <inheritdoc cref="SerfNode.Send"/>
+    public void Send(EventOrder order, Action<EventReceipt, EventRejection?> onCompleted, Instant now)
+    {
+        if (_postponed.Count + _repeatCount >= Limits.StoreWaitingCountMax)
+        {
+            onCompleted(
+                default, new(EventRejectionKind.Overload, "event queue is full: too many jobs with keys are waiting"));
+            return;
+        }
+
+        // A later job must not overtake the postponed ones.
+        if (awaitsJobs() || _postponed.Count > 0)
+        {
+            _postponed.Add(at => Send(order, onCompleted, at));
+            DueAt = Instant.Min(DueAt, now + _postponeInterval);
+            return;
+        }
+
+        UserEvent unsent = new(0, order.WireName, null, coalesce: false);
+        if (ObstacleOf(unsent) is { } obstacle)
+        {
+            onCompleted(default, EventRejection.OfKey(obstacle));
+            return;
+        }
+
+        // A repeat needs no room, so it is answered before anything can refuse it.
+        ByteString keyed = KeyMark.AddTo(order.WireName.Span, order.Key.Span, order.Payload);
+        if (table.Keys.Find(keyed, order.Payload) is { } first)
+        {
+            ConfirmRepeat(first, onCompleted);
+            return;
+        }
+
+        if (_unwritten.TryGetValue(keyed, out List<Action<EventReceipt, EventRejection?>>? repeats))
+        {
+            repeats.Add(onCompleted);
+            _repeatCount++;
+            return;
+        }
+
+        if (marker.ObstacleOfKey(unsent) is { } limit)
+        {
+            onCompleted(default, EventRejection.OfKey(limit));
+            return;
+        }
+
+        _unwritten.Add(keyed, []);
+        events.SendKeyed(order, keyed, (id, rejection) => End(keyed, id, rejection, onCompleted), now);
+    }
+
+    public override void Advance(Instant now)
+    {
+        if (awaitsJobs())
+        {
+            DueAt = now + _postponeInterval;
+            return;
+        }
+
+        DueAt = Instant.Never;
+        List<Action<Instant>> calls = _postponed;
+        _postponed = [];
+        calls.ForEach(call => call(now));
+    }
+
+    public override void Verify() =>
+        Invariant.Holds(_postponed.Count == 0 || DueAt != Instant.Never, "a postponed job has a timer");
+
+    private string? ObstacleOf(UserEvent unsent)
+    {
+        // After a crash, the node would not know what it has sent.
+        if (writer is null)
+        {
+            return "a key needs an agent with an event store";
+        }
+
+        // The hash in an ID covers the signature, which differs each time.
+        if (unsent.Signature is not null)
+        {
+            return "a signed job cannot have a key. Open its name with 'serf init -allow-unsigned=NAME', and send it "
+                + "unsigned";
+        }
+
+        if (!JobClassifier.CanBeJob(unsent) || table.Find(unsent.Name) is not { IsUnhandled: false })
+        {
+            return $"only a job can have a key, and this node knows no queue {GoText.Quote(unsent.Name.ToString())}. "
+                + "Start a worker, or run 'serf queue -create'";
+        }
+
+        if (!JobMarker.IsWellFormed(unsent) || SenderMark.IsIn(unsent.WireName.Span))
+        {
+            return "a job with a key needs a valid name and target";
+        }
+
+        return null;
+    }
+
+    // An agent that was killed may have written the first job, and not synced it.
+    private void ConfirmRepeat(EventId first, Action<EventReceipt, EventRejection?> onCompleted)
+    {
+        _repeatCount++;
+        writer!.Run((store, _) =>
+        {
+            EventRejection? unsynced = store.Sync() is { } error ? new(EventRejectionKind.Unwritten, error) : null;
+            return _ =>
+            {
+                _repeatCount--;
+                Node.Later(_ => onCompleted(new EventReceipt(first, IsRepeat: unsynced is null), unsynced));
+            };
+        });
+    }
+
+    private void End(
+        ByteString keyed, EventId id, EventRejection? rejection, Action<EventReceipt, EventRejection?> onCompleted)
+    {
+        _unwritten.Remove(keyed, out List<Action<EventReceipt, EventRejection?>>? repeats);
+        _repeatCount -= repeats!.Count;
+        onCompleted(new EventReceipt(id), rejection);
+        repeats.ForEach(repeat => repeat(new EventReceipt(id, IsRepeat: rejection is null), rejection));
+    }
+}

@@ -1,0 +1,58 @@
+using Serf.Cli.Client;
+using Serf.Cli.Parsing;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Cli.Queues;
+
+/// <summary>The flag <c>-key</c>, which makes it safe to send a job again.</summary>
+internal sealed class KeyFlag(FlagSet flags)
+{
+    public const string Help = """
+          -key=KEY                  Do not send the job if one with this queue, key and
+                                    payload is open, or among the last 100,000. Use the
+                                    ID and the result of that job. Default: none.
+        """;
+
+    private readonly Flag<string> _key = flags.AddText("key");
+
+    public bool IsSet => _key.IsSet;
+
+    /// <summary>Empty without the flag.</summary>
+    public ByteString Value => ByteString.FromText(_key.Value);
+
+    /// <summary>The agent has sent nothing, because it has the job already.</summary>
+    public bool IsRepeat { get; private set; }
+
+    /// <summary>An earlier agent would skip the key, and send each repeat.</summary>
+    public static void RequireAgent(RpcClient client)
+    {
+        if (!TakesKeys(client))
+        {
+            throw new RpcClientException("-key needs an agent of Serf.Native 1.24 or later");
+        }
+    }
+
+    /// <summary>Tells the user of a repeat on stderr, since stdout may have only an ID or the results.</summary>
+    public void Record(CliContext context, PublishReply reply)
+    {
+        IsRepeat = reply.IsRepeat;
+        if (IsRepeat)
+        {
+            context.Error.Write($"Not sent again: this is a repeat of job {VisibleText.Of(reply.Id)}\n");
+        }
+    }
+
+    private static bool TakesKeys(RpcClient client)
+    {
+        try
+        {
+            return client.Queues().TakesKeys;
+        }
+        catch (RpcClientException exception) when (exception.Message == RpcNames.UnsupportedCommand)
+        {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,79 @@
+using System;
+using System.Collections.Generic;
+using System.Text.Json.Nodes;
+using Serf.Blackbox.Docs;
+using Serf.Blackbox.Harness;
+using Xunit;
+
+namespace Serf.Blackbox.WorkQueue;
+
+/// <summary>Jobs with keys, through the command, the HTTP port and the Python client.</summary>
+public sealed class JobKeyTests : BlackboxTest
+{
+    private const string Sender = """
+        from serf import Serf
+        print(*Serf().send_job("mail", b"anna", key="order-17"))
+        """;
+
+    [Fact]
+    public void A_repeat_gets_the_first_ID_and_result_on_each_way_in()
+    {
+        Require.Tool("python3");
+        Examples.CopyTo(Folder);
+        Agent agent = StartWorker();
+        using HttpPort port = new(agent.Address);
+
+        JsonNode first = Post(port, "mail", "order-17");
+        string id = (string)first["id"]!;
+        Assert.False((bool)first["repeat"]!);
+        Assert.Contains("sent to anna", agent.Run("event", "-key=order-17", "-wait", "mail", "anna"), StringComparison.Ordinal);
+
+        Assert.Equal($$"""{"id":"{{id}}","repeat":true}""", Post(port, "mail", "order-17").ToJsonString());
+        Assert.Contains("sent to anna", port.Post("/v1/event/mail?wait=30s", "anna", "order-17").Body, StringComparison.Ordinal);
+        Assert.Equal($"Event 'mail' is a repeat of {id}\n", agent.Cli("event", "-key=order-17", "mail", "anna").Output);
+        Assert.Equal(
+            $$"""{"event":"mail","id":"{{id}}","coalesce":true,"repeat":true}""" + "\n",
+            agent.Cli("event", "-key=order-17", "-format=json", "mail", "anna").Output);
+        Dictionary<string, string> variables = new() { ["SERF_RPC_ADDR"] = agent.Rpc, ["PYTHONDONTWRITEBYTECODE"] = "1" };
+        Assert.Equal($"{id} True\n", CliResult.Of("python3", variables, [Write("sender.py", Sender)]).Output);
+        Assert.False((bool)Post(port, "mail", "order-18")["repeat"]!);
+    }
+
+    [Fact]
+    public void A_key_that_cannot_be_used_fails_the_command_and_is_a_warning_over_HTTP()
+    {
+        Agent agent = StartWorker();
+        using HttpPort port = new(agent.Address);
+
+        AssertFails("knows no queue \"news\"", agent.Cli("event", "-key=k", "news"));
+        AssertFails("-key must not be empty", agent.Cli("event", "-key=", "mail"));
+        AssertFails("-key is for one job", agent.Cli("event", "-key=k", "-stdin", "mail"));
+        JsonNode[] answers = [Post(port, "news", "k"), Post(port, "news", "k"), Post(port, "mail", "")];
+
+        Assert.NotEqual((string)answers[0]["id"]!, (string)answers[1]["id"]!);
+        Assert.All(answers, static answer => Assert.Null(answer["repeat"]));
+        Assert.All(
+            answers,
+            static answer => Assert.Contains("the key cannot be used", (string)answer["warning"]!, StringComparison.Ordinal));
+    }
+
+    private static void AssertFails(string reason, CliResult result)
+    {
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains(reason, result.Output + result.Error, StringComparison.Ordinal);
+    }
+
+    private static JsonNode Post(HttpPort port, string name, string key)
+    {
+        (int status, string body) = port.Post("/v1/event/" + name, "anna", key);
+        Assert.Equal(200, status);
+        return JsonNode.Parse(body)!;
+    }
+
+    private Agent StartWorker()
+    {
+        string address = NextAddress();
+        string[] flags = [HttpPort.Flag(address), $"-event-store={PathOf("store")}", "-event-handler=one:mail=echo sent to $(cat)"];
+        return Keep(new Agent(Binaries.Ours, "n1", address, flags)).Started();
+    }
+}
