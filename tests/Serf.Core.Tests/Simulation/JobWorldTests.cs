@@ -25,7 +25,7 @@ public sealed class JobWorldTests
                 JobCoveragePoint.JobSentByTwoApart, JobCoveragePoint.JobRetry, JobCoveragePoint.NodePowerLost, JobCoveragePoint.NodesAllRestarted,
                 JobCoveragePoint.AllMachinesReplaced, JobCoveragePoint.WorkersAddedLate, JobCoveragePoint.DiskFull, JobCoveragePoint.PoisonRun,
                 JobCoveragePoint.RetryRequested, JobCoveragePoint.HandlerRemoved, JobCoveragePoint.OnceTakenAfterAllVotersChanged,
-                JobCoveragePoint.JobGivenBack,
+                JobCoveragePoint.JobGivenBack, JobCoveragePoint.JobRepeated, JobCoveragePoint.JobRepeatedAfterRestart,
             ],
             sight => Assert.True(campaign.Total[sight] > 0, $"{sight} was not seen"));
     }

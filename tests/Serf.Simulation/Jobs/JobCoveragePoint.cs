@@ -12,6 +12,12 @@ internal enum JobCoveragePoint
 
     /// <summary>Equal jobs, while a fault kept their senders from hearing each other.</summary>
     JobSentByTwoApart,
+
+    /// <summary>An agent has answered that a job with a key is a repeat.</summary>
+    JobRepeated,
+
+    /// <summary>The same, and an earlier agent had got the first request.</summary>
+    JobRepeatedAfterRestart,
     JobBacklog,
     JobTaken,
 

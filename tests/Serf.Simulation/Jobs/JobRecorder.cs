@@ -94,11 +94,7 @@ internal sealed class JobRecorder
     /// <param name="accepted">Runs after the node has reported success.</param>
     public SimJob Send(SimHost host, bool coalesce, SimJob? twin = null, Action<SimJob, EventId>? accepted = null)
     {
-        int payload = twin?.Number ?? _jobs.Count;
-        SimJob job = new(_jobs.Count, payload, Of(host), _world.Now);
-        _jobs.Add(job);
-        _equalJobs[payload] = [.. _equalJobs.GetValueOrDefault(payload, []), job];
-        _world.Report.Excuses.Count(JobExcuses.Jobs);
+        SimJob job = Add(host, twin);
         host.Enter(() => host.Serf.SendUserEvent(
             ByteString.FromText(SimJob.Name).Span, job.Payload, coalesce, lifetime: 0, NoteResult, _world.Now));
         return job;
@@ -107,13 +103,31 @@ internal sealed class JobRecorder
         {
             if (rejection is null)
             {
-                job.AcceptedAt = _world.Now;
-                SimJob owner = _byId.GetValueOrDefault(id, job);
-                host.Require(owner == job ? null : $"{job} has got the ID of {owner}");
-                NoteId(job, id);
+                NoteAccepted(host, job, id);
                 _world.Schedule(TimeSpan.Zero, () => accepted?.Invoke(job, id));
             }
         }
+    }
+
+    /// <summary>Records a job that a node is about to send.</summary>
+    /// <param name="twin">A job whose name and payload this one gets too.</param>
+    public SimJob Add(SimHost host, SimJob? twin)
+    {
+        int payload = twin?.Number ?? _jobs.Count;
+        SimJob job = new(_jobs.Count, payload, Of(host), _world.Now);
+        _jobs.Add(job);
+        _equalJobs[payload] = [.. _equalJobs.GetValueOrDefault(payload, []), job];
+        _world.Report.Excuses.Count(JobExcuses.Jobs);
+        return job;
+    }
+
+    /// <summary>A node has reported success to the job's client. From now on the job must run.</summary>
+    public void NoteAccepted(SimHost host, SimJob job, EventId id)
+    {
+        job.AcceptedAt = Instant.Min(job.AcceptedAt, _world.Now);
+        SimJob owner = _byId.GetValueOrDefault(id, job);
+        host.Require(owner == job ? null : $"{job} has got the ID of {owner}");
+        NoteId(job, id);
     }
 
     /// <returns>Null unless a node has delivered, confirmed or run a job with this ID.</returns>
@@ -129,7 +143,8 @@ internal sealed class JobRecorder
 
         // A state exchange omits the sender. An early event changes its time, but keeps its hash if it has a store.
         List<SimJob> equal = _equalJobs[int.Parse(userEvent.Payload, CultureInfo.InvariantCulture)];
-        SimJob job = equal.Find(one => one.Sender.Host.Name == userEvent.Sender)
+        SimJob job = equal.Find(one => one.Key?.Hash == userEvent.Id.Hash)
+            ?? equal.Find(one => one.Sender.Host.Name == userEvent.Sender)
             ?? equal.Find(one => one.Ids.Any(id => id.Hash == userEvent.Id.Hash))
             ?? equal[^1];
         NoteId(job, userEvent.Id);
@@ -140,6 +155,7 @@ internal sealed class JobRecorder
     public void NoteEvent(SimHost host, UserEvent userEvent)
     {
         SimJob job = Find(userEvent);
+        host.Require(job.Key?.NoteEvent(job, userEvent));
         if (_agents[host.Slot] is { KeepsJobs: true } agent)
         {
             job.Arrivals.Add(new JobNews(agent, _world.Now));

@@ -26,6 +26,7 @@ internal sealed class JobWorld
     private readonly Machine[] _machines;
     private readonly JobSettings[] _settings;
     private readonly JobWorkload _jobs;
+    private readonly KeyedClients _keyed;
     private readonly OnceWorkload _once;
     private readonly JobTraffic _traffic;
 
@@ -59,6 +60,7 @@ internal sealed class JobWorld
             BrokenSlot = options.BrokenSlot,
             Poison = Poison,
         };
+        _keyed = new KeyedClients(_cluster, Record);
         _traffic = new JobTraffic(world, Record);
         _cluster.Observers.Add(_traffic);
     }
@@ -355,7 +357,9 @@ internal sealed class JobWorld
 
         for (int index = 0; index < count; index++)
         {
-            _jobs.Send(agent).IsPoison = _random.Happens(Options.Poison);
+            bool hasKey = agent.Store is not null && _random.Below(3) == 0;
+            SimJob job = hasKey ? _keyed.Send(agent) : _jobs.Send(agent);
+            job.IsPoison = _random.Happens(Options.Poison);
             See(JobCoveragePoint.JobSent);
             See(JobCoveragePoint.JobSentInGentleWorld, Options.IsGentle);
             See(JobCoveragePoint.JobSentWithoutStore, agent.Store is null);

@@ -23,6 +23,9 @@ internal sealed class SimJob(int number, int payload, JobLife sender, Instant se
 
     public Instant SentAt { get; } = sentAt;
 
+    /// <summary>Null unless it is sent with a key.</summary>
+    public SimKey? Key { get; set; }
+
     /// <summary>When its sender has reported success.</summary>
     public Instant AcceptedAt { get; set; } = Instant.Never;
 

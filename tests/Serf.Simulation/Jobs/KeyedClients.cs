@@ -1,0 +1,91 @@
+using System;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Simulation.Agents;
+
+namespace Serf.Simulation.Jobs;
+
+/// <summary>
+/// Applications that send jobs with keys, and repeat their requests through the agent of their machine: while the
+/// first is being written, after a failure or a restart, and after an answer that they have missed.
+/// </summary>
+internal sealed class KeyedClients(SimCluster cluster, JobRecorder record)
+{
+    // Many jobs share a key, and differ only in their payloads.
+    private const int KeyCount = 4;
+    private const int RequestCountMax = 4;
+
+    private static readonly ByteString _name = ByteString.FromText(SimJob.Name);
+    private static readonly TimeSpan[] _pausesMax =
+        [TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(15)];
+
+    private SimRandom Random => cluster.Random;
+
+    /// <summary>Sends a job, and sometimes a second one that differs only in its key.</summary>
+    public SimJob Send(SimAgent agent)
+    {
+        int key = Random.Below(KeyCount);
+        SimJob job = Begin(agent, key, twin: null);
+        if (Random.Below(4) == 0)
+        {
+            Begin(agent, key + 1, twin: job);
+        }
+
+        return job;
+    }
+
+    private SimJob Begin(SimAgent agent, int key, SimJob? twin)
+    {
+        SimJob job = record.Add(agent.Host, twin);
+        job.Key = new SimKey(ByteString.FromText($"key-{key}"), job.Payload);
+        Request(agent, job, job.Key);
+        RepeatLater(agent.Machine, job, RequestCountMax - 1);
+        return job;
+    }
+
+    private void RepeatLater(Machine machine, SimJob job, int count)
+    {
+        TimeSpan pause = Random.Between(TimeSpan.Zero, _pausesMax[Random.Below(_pausesMax.Length)]);
+        cluster.World.Schedule(pause, () =>
+        {
+            if (count == 0 || !cluster.World.Chaos.IsOn)
+            {
+                return;
+            }
+
+            if (machine.Agent is not { IsEnding: false, Host.IsPaused: false } agent)
+            {
+                RepeatLater(machine, job, count);
+                return;
+            }
+
+            Request(agent, job, job.Key!);
+            RepeatLater(machine, job, count - 1);
+        });
+    }
+
+    private void Request(SimAgent agent, SimJob job, SimKey key)
+    {
+        agent.Note($"sends {job} with {key.Text}");
+        key.NoteRequest(isEarly: agent.Host.Serf.Swim.AliveCount == 1);
+        EventOrder order = new(_name, job.Payload) { Key = key.Text };
+        agent.Host.Enter(() => agent.Host.Serf.Send(order, NoteAnswer, cluster.World.Now));
+
+        void NoteAnswer(EventReceipt receipt, EventRejection? rejection)
+        {
+            if (rejection is not null)
+            {
+                return;
+            }
+
+            agent.Host.Require(key.NoteAnswer(job, receipt));
+            record.NoteAccepted(agent.Host, job, receipt.Id);
+            if (receipt.IsRepeat)
+            {
+                bool isRestarted = agent.Host != job.Sender.Host;
+                cluster.World.Report.See(
+                    isRestarted ? JobCoveragePoint.JobRepeatedAfterRestart : JobCoveragePoint.JobRepeated);
+            }
+        }
+    }
+}
