@@ -41,6 +41,7 @@ CERTIFICATE=
 
 # For background jobs, name a queue, such as myapp-jobs, and then run configure.sh and release.sh.
 # The application posts each job to the URL in its variable QUEUE_URL. Any member of the cluster may send jobs too.
+# Give each job a header Idempotency-Key, such as a UUID, and repeat a failed request with it. It is sent only once.
 QUEUE=
 # WORKER is one command that reads a job in JSON from each line of stdin, and answers with a line: ok, or error REASON.
 WORKER='python3 worker.py'

@@ -12,7 +12,8 @@ release_mailer() {
 
 # post PAYLOAD: prints a command that sends a job as the application does.
 post() {
-    echo "mailer-run sh -c 'curl -fsS -d \$0 \$QUEUE_URL' $1"
+    post_key='-H Idempotency-Key:$(cat /proc/sys/kernel/random/uuid)'
+    echo "mailer-run sh -c 'curl -fsS --retry 5 --retry-connrefused $post_key -d \$0 \$QUEUE_URL' $1"
 }
 
 # only_worker SERVER: the others take no jobs until all_work, or until their agents restart.
