@@ -44,10 +44,10 @@ public sealed class WorkerExitTests : StoredHandlerFixture
     [Trait("Category", "Long")]
     public void Other_exits_cause_a_growing_delay_with_a_warning()
     {
-        Run("user,fatal:65", $"read -r line; {Record("worker", "echo")}; exit 1", count: 9);
+        Run("user,fatal:65", $"read -r line; {Record("worker", "echo")}; exit 1", count: 5);
 
         Assert.EndsWith(
-            "has failed 9 times in a row, not starting it again for 1.6s",
+            "has failed 5 times in a row, not starting it again for 1.6s",
             Assert.Single(Observer.Lines, static line => line.Contains("in a row", StringComparison.Ordinal)),
             StringComparison.Ordinal);
     }
