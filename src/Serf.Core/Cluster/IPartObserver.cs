@@ -1,5 +1,7 @@
 using System;
+using System.Collections.Generic;
 using Serf.Cluster.Members;
+using Serf.Cluster.Store;
 using Serf.Primitives;
 
 namespace Serf.Cluster;
@@ -33,6 +35,12 @@ internal interface IPartObserver
 
     /// <summary>Decides for an event that this node is the first to store.</summary>
     EventClass ClassOf(UserEvent userEvent);
+
+    /// <summary>The work queue has tombstones.</summary>
+    bool HasFinishedJobs { get; }
+
+    /// <summary>The event store is full, and wants to compact these files.</summary>
+    FinishedJobs FindFinishedJobs(List<OldFile> files);
 
     /// <returns>Whether events of this name are jobs of a declared queue.</returns>
     bool IsQueue(ByteString name);

@@ -1,5 +1,7 @@
 using System;
+using System.Collections.Generic;
 using Serf.Cluster.Members;
+using Serf.Cluster.Store;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 
@@ -41,6 +43,11 @@ internal sealed partial class SerfNode : IPartObserver
     ByteString IPartObserver.MarkedName(ReadOnlySpan<byte> wireName) => _workQueue.MarkedName(wireName);
 
     EventClass IPartObserver.ClassOf(UserEvent userEvent) => _workQueue.ClassOf(userEvent);
+
+    bool IPartObserver.HasFinishedJobs => _workQueue.Administration.HasFinishedJobs;
+
+    FinishedJobs IPartObserver.FindFinishedJobs(List<OldFile> files) =>
+        _workQueue.Administration.FindFinishedJobs(files);
 
     bool IPartObserver.IsQueue(ByteString name) => _workQueue.IsQueue(name);
 

@@ -60,7 +60,7 @@ internal static class NodeExcuses
         nameof(MissingBeforeMeeting), Handlers, "A new node handles only the events that are sent after it joins",
         Copies, 0.4);
 
-    /// <summary>A store has dropped events of that time.</summary>
+    /// <summary>A store has dropped events of that time. Its world has no jobs, which give way first.</summary>
     public static readonly Excuse MissingBelowFloor = new(
         nameof(MissingBelowFloor), Handlers, "drops its oldest events when it is full", Copies, 0.05);
 
@@ -74,7 +74,7 @@ internal static class NodeExcuses
         nameof(UnrunWithoutCopy), "docs/protocol/event-store.md",
         "If a power failure loses events of other nodes, the node fetches them again.", Runs, 0.0005);
 
-    /// <summary>The store is too small for the events of its world, and no longer has this one.</summary>
+    /// <summary>The store is too small for its world, which has no jobs, and no longer has this event.</summary>
     public static readonly Excuse UnrunAfterDrop = new(
         nameof(UnrunAfterDrop), Handlers, "drops its oldest events when it is full", Runs, 0.012);
 

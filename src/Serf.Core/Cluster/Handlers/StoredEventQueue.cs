@@ -259,6 +259,29 @@ internal sealed class StoredEventQueue : HandlerSource
         return CountMatches(userEvent) > 0 ? 1 : 0;
     }
 
+    /// <summary>Counts the events that the handler may have wanted, and that a read has not brought.</summary>
+    /// <param name="next">The position up to which the store was read.</param>
+    /// <param name="droppedCount">The events that were dropped with their files.</param>
+    public ulong CountLost(int readCount, ulong next, ulong droppedCount)
+    {
+        ulong wholeEnd = Cursor + (ulong)readCount;
+        if (next <= wholeEnd)
+        {
+            return droppedCount;
+        }
+
+        // The store compacts no job that a handler names, but a handler for all events would have got it.
+        foreach (EventFilter filter in Filters)
+        {
+            if (filter is { Type: "user" or "*", Name.IsEmpty: true })
+            {
+                return Math.Max(droppedCount, next - wholeEnd);
+            }
+        }
+
+        return droppedCount;
+    }
+
     /// <summary>Accepts events that were read from the store.</summary>
     /// <param name="next">The position up to which the store was read.</param>
     /// <param name="end">The position after the last event that came live.</param>

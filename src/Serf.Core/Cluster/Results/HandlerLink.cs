@@ -91,7 +91,8 @@ internal sealed class HandlerLink : ILocalHandlers, IRecordHost
     public void Fill(StoredEventQueue queue, IReadOnlyList<UserEvent> events, ulong next, ulong lostCount)
     {
         List<HandlerInvocation> invocations = [.. events.Select(StoredInvocationOf)];
-        _thread.Do(scheduler => scheduler.Fill(queue, invocations, next, lostCount));
+        _thread.Do(scheduler =>
+            scheduler.Fill(queue, invocations, next, queue.CountLost(invocations.Count, next, lostCount)));
     }
 
     /// <summary>Records the end of a run, if it was for a user event. On the handler thread.</summary>

@@ -11,6 +11,8 @@ internal sealed partial class EventStore
     // A file was finished, and can be packed.
     private bool _hasFinished;
 
+    public bool IsOverfull => Size > _options.SizeMax;
+
     /// <summary><see cref="Tidy"/> can make the store smaller.</summary>
     public bool IsTidyDue => _hasFinished || IsOverfull;
 
@@ -23,8 +25,11 @@ internal sealed partial class EventStore
     /// From a monotonic clock. A file is considered too old only after some time has passed on this clock.
     /// </param>
     /// <param name="isBusy">Many events arrive, so a file is packed only if the store needs the room.</param>
+    /// <param name="mayCompact">
+    /// No file is dropped for its size. If the store stays <see cref="IsOverfull"/>, call <see cref="Compact"/>.
+    /// </param>
     /// <returns>Whether a finished file may still wait to be packed.</returns>
-    public bool Tidy(long wallTime, Instant now = default, bool isBusy = false)
+    public bool Tidy(long wallTime, Instant now = default, bool isBusy = false, bool mayCompact = false)
     {
         bool isNoteDue = _ages.Update(_segments, wallTime, now);
         if (isNoteDue && _segments[^1].Size < _options.FileSize)
@@ -48,23 +53,7 @@ internal sealed partial class EventStore
             IndexNext();
         }
 
-        while (ExceedsLimit(now))
-        {
-            // Packed files are much smaller, so there may be no need to drop any.
-            if (IsOverfull)
-            {
-                if (PackNext())
-                {
-                    continue;
-                }
-            }
-
-            if (!TryDropOldest())
-            {
-                break;
-            }
-        }
-
+        DropExcess(now, mayCompact);
         return mayPackMore;
     }
 
@@ -113,11 +102,35 @@ internal sealed partial class EventStore
         return true;
     }
 
-    private bool IsOverfull => Size > _options.SizeMax;
-
     private bool HasFiles => _segments.Count > 1 || _segments[0].Count > 0;
 
     private bool ExceedsLimit(Instant now) => HasFiles && (IsOverfull || _ages.IsTooOld(_segments[0], now));
+
+    private void DropExcess(Instant now, bool mayCompact)
+    {
+        while (ExceedsLimit(now))
+        {
+            // Packed files are much smaller, so there may be no need to drop any.
+            if (IsOverfull)
+            {
+                if (PackNext())
+                {
+                    continue;
+                }
+            }
+
+            // Finished jobs give way first.
+            if (mayCompact && !_ages.IsTooOld(_segments[0], now))
+            {
+                break;
+            }
+
+            if (!TryDropOldest())
+            {
+                break;
+            }
+        }
+    }
 
     private bool PackNext()
     {

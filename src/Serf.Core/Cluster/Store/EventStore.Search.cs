@@ -137,6 +137,12 @@ internal sealed partial class EventStore
     /// <summary>The store contains the previous event of the given event's sender.</summary>
     public bool HoldsPrevious(EventOrigin origin)
     {
+        // The ID of a compacted job does not tell its sender.
+        if (origin.PreviousTime <= CompactedUntil)
+        {
+            return true;
+        }
+
         bool isFound = false;
         ulong block = BlockChecksums.BlockOf(origin.PreviousTime);
         _chunks.Visit(block, block, (in StoreRecord record, ulong _) =>

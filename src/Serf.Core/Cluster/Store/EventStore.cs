@@ -125,7 +125,7 @@ internal sealed partial class EventStore
             long size = 0;
             foreach (StoreSegment segment in _segments)
             {
-                size += segment.Size + StoreIndex.SizeOf(segment.Count);
+                size += SizeOf(segment);
             }
 
             return size;
@@ -214,8 +214,10 @@ internal sealed partial class EventStore
         int index = segment.ChunkOf(position);
         ReadOnlySpan<byte> records = _chunks.Read(segment, index);
         ulong next = segment.First + (ulong)segment.Chunks[index].FirstIndex;
+        int unreadSize = segment.Chunks[index].RawSize;
         while (StoreRecord.TryRead(ref records, out StoreRecord record))
         {
+            unreadSize -= record.Whole.Length;
             if (!EventRecord.TryRead(record, out EventRecord eventRecord))
             {
                 continue;
@@ -232,7 +234,8 @@ internal sealed partial class EventStore
         ulong end = index + 1 < segment.Chunks.Length
             ? segment.First + (ulong)segment.Chunks[index + 1].FirstIndex
             : segment.End;
-        if (next >= end)
+        bool lacksOnlyFinishedJobs = segment.IsCompacted && unreadSize == 0;
+        if (next >= end || lacksOnlyFinishedJobs)
         {
             position = end;
             return;
@@ -327,6 +330,18 @@ internal sealed partial class EventStore
         return WriteHead();
     }
 
+    private static long SizeOf(StoreSegment segment)
+    {
+        long size = segment.Size + StoreIndex.SizeOf(segment.Count);
+        if (segment is { IsCompacted: true, Chunks: [.., StoreSegment.Chunk last] })
+        {
+            // The identities are followed by a copy of the table, which can be a large part of such a file.
+            size += segment.Size - (last.Offset + last.Size);
+        }
+
+        return size;
+    }
+
     private void RecordLoss(StoreSegment segment, ulong count)
     {
         if (segment is { Damage: null, IsLossLogged: false })
@@ -397,6 +412,8 @@ internal sealed partial class EventStore
         ByteBuffer output)
     {
         HashSet<EventId> withdrawn = [];
+        ulong compactedUntil = CompactedUntil;
+        bool hasNamedCompacted = false;
         _chunks.Visit(block, block, (in StoreRecord record, ulong _) =>
         {
             bool isSent = record.Kind == StoreRecord.SentKind;
@@ -406,9 +423,19 @@ internal sealed partial class EventStore
                 && eventRecord.Time >= times.From && eventRecord.Time < end)
             {
                 int start = output.Length;
-                record.CopyAs(StoreRecord.EventKind, output);
-                EventRecord.WriteDetails(eventRecord.Time, eventRecord.Sender, eventRecord.Origin.FirstTime, output);
+                CopyForPeer(record, eventRecord, compactedUntil, output);
                 found.Add((eventRecord.Time, start, output.Length - start));
+            }
+            else if (record.Kind == StoreRecord.ExcludedKind && !hasNamedCompacted)
+            {
+                // One ID tells the peer that it does not get all events.
+                ulong time = RecordContent.Of(record)?.Id.Time ?? ulong.MaxValue;
+                if (time <= compactedUntil && BlockChecksums.BlockOf(time) == block && time >= times.From && time < end)
+                {
+                    hasNamedCompacted = true;
+                    found.Add((time, output.Length, record.Whole.Length));
+                    output.Write(record.Whole);
+                }
             }
             else if (RecordContent.Of(record) is { IsWithdrawn: true } content)
             {
@@ -419,6 +446,23 @@ internal sealed partial class EventStore
         {
             found.RemoveAll(one => withdrawn.Contains(IdAt(output.Written[one.Start..])));
         }
+    }
+
+    private static void CopyForPeer(
+        in StoreRecord record, in EventRecord eventRecord, ulong compactedUntil, ByteBuffer output)
+    {
+        ulong previous = eventRecord.Origin.PreviousTime;
+        if (previous > 0 && previous <= compactedUntil)
+        {
+            // The peer would wait in vain for a compacted job. It still gets the events in the order of their times.
+            UserEvent unchained = eventRecord.ToEvent(NoPosition);
+            unchained.Origin = unchained.Origin with { PreviousTime = 0 };
+            EventRecord.Write(unchained, eventRecord.AcceptedAt, output);
+            return;
+        }
+
+        record.CopyAs(StoreRecord.EventKind, output);
+        EventRecord.WriteDetails(eventRecord.Time, eventRecord.Sender, eventRecord.Origin.FirstTime, output);
     }
 
     private static bool TryReadStoredOrSent(in StoreRecord record, out EventRecord eventRecord) =>

@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
+using Serf.Cluster.Store;
 using Serf.Primitives;
 
 namespace Serf.Cluster.WorkQueue;
@@ -48,6 +49,12 @@ internal sealed class QueueAdministration(
             Status: MemberStatus.Failed, IsErased: false, SharesWork: true, LacksStore: false,
         })
         .ConvertAll(static peer => peer.Member.Name);
+
+    /// <inheritdoc cref="IPartObserver.HasFinishedJobs"/>
+    public bool HasFinishedJobs => table.Completions.Count > 0;
+
+    /// <inheritdoc cref="IPartObserver.FindFinishedJobs"/>
+    public FinishedJobs FindFinishedJobs(List<OldFile> files) => new TombstoneSnapshot(files, table, registry);
 
     public string PauseOf(Instant now)
     {

@@ -368,9 +368,9 @@ internal static class Settings
     public static readonly SizeSetting EventStoreSize = new("event_store_size", Events)
     {
         Default = 64 * 1024 * 1024,
-        Help = "Maximum size of the event store on disk. When the store is full, the oldest events are "
-            + "dropped, even if they have not been handled. The jobs of work queues are kept apart, and may "
-            + "take half as much again.",
+        Help = "Maximum size of the event store on disk. When the store is full, it keeps only the IDs of "
+            + "older finished jobs. Then the oldest events are dropped, even if they have not been handled. "
+            + "Waiting and failed jobs are kept apart, and may take half as much again.",
     };
 
     public static readonly DurationSetting EventStoreAge = new("event_store_age", Events)

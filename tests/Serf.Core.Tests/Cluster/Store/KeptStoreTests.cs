@@ -219,6 +219,18 @@ public class KeptStoreTests
         Assert.All(jobs, static job => Assert.Equal(0, job.KeptUntil));
     }
 
+    // Release 1.24 has compacted the nine jobs of this file.
+    [Fact]
+    public void A_compacted_file_of_revision_9_has_its_other_events_at_their_positions()
+    {
+        List<string> lines = [];
+        EventStore store = Open(Load("version1-revision9"), "web1", lines);
+
+        Assert.Equal(["0 revoke anna", "4 revoke ben"], EventsOf(store).Select(one => $"{one.Position} {Describe(one)}"));
+        Assert.Equal(11, store.ListIds(0, ulong.MaxValue, enoughCount: 99).Count);
+        Assert.Empty(lines);
+    }
+
     // Release 1.19 wrote this store, beside a member of release 1.18.
     [Fact]
     public void A_journal_of_revision_5_knows_the_earliest_release_among_the_members()

@@ -22,6 +22,9 @@ internal static class SegmentPacker
     /// </summary>
     public const int TrailerSize = 16;
 
+    // A bit of the number that may end a table. Releases before 1.24 do not read that far.
+    private const ulong CompactedFlag = 1;
+
     private static ReadOnlySpan<byte> Mark => "serflz4\x01"u8;
 
     /// <summary>Returns the records of a chunk; fewer if it cannot be read.</summary>
@@ -37,6 +40,7 @@ internal static class SegmentPacker
             GotAt = open.GotAt,
             OldSince = open.OldSince,
             TimeMax = open.TimeMax,
+            IsCompacted = open.IsCompacted,
         };
         ReadOnlySpan<StoreSegment.Chunk> chunks = open.Chunks;
         for (int chunk = 0; chunk < chunks.Length; chunk++)
@@ -91,6 +95,11 @@ internal static class SegmentPacker
             Varint.Write((ulong)part.Chunk, output);
             Varint.Write(part.Block, output);
             Varint.Write(part.Sum, output);
+        }
+
+        if (segment.IsCompacted)
+        {
+            Varint.Write(CompactedFlag, output);
         }
 
         int size = output.Length - start;
@@ -156,6 +165,8 @@ internal static class SegmentPacker
                 blockMax = Math.Max(blockMax, block);
             }
         }
+
+        segment.IsCompacted = !parts.Rest.IsEmpty && (parts.Number() & CompactedFlag) != 0;
 
         // Ignore an event time that no clock can reach. The remaining events may be as late as the end of
         // their last block.

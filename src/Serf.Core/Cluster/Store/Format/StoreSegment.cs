@@ -24,6 +24,9 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
     private readonly List<BlockPart> _parts = [];
     private bool _isChunkClosed;
 
+    // Readers count the events of a chunk to find their positions, so positions without an event must come last.
+    private bool _endsWithIdOnly;
+
     /// <summary>The position of the first event.</summary>
     public ulong First { get; } = first;
 
@@ -55,6 +58,12 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
 
     /// <summary>The identities of the events are in a file of their own.</summary>
     public bool HasIndex { get; set; }
+
+    /// <summary>Of some finished jobs, the file has only the IDs. Their positions have no event.</summary>
+    public bool IsCompacted { get; set; }
+
+    /// <summary>The sum of the tombstones in its blocks, when the file was last examined for finished jobs.</summary>
+    public ulong TombstoneSum { get; set; }
 
     /// <summary>The file was read whole, because a part of it is damaged.</summary>
     public bool IsExamined { get; set; }
@@ -102,6 +111,7 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
         {
             _chunks.Add(new Chunk { Offset = Size, FirstIndex = Count });
             _isChunkClosed = false;
+            _endsWithIdOnly = false;
         }
 
         ref Chunk chunk = ref CollectionsMarshal.AsSpan(_chunks)[^1];
@@ -124,6 +134,17 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
             TimeMax = Math.Max(TimeMax, known.IsKnown ? known.Id.Time : 0);
             AddPart(_chunks.Count - 1, BlockChecksums.BlockOf(known.Id.Time), known.Sum);
         }
+    }
+
+    /// <summary>Adds a position without its event. The store still counts as having the event.</summary>
+    /// <param name="output">The records of this open segment.</param>
+    public void WriteIdOnly(EventId id, ByteBuffer output)
+    {
+        int start = output.Length;
+        RecordContent.Write(StoreRecord.ExcludedKind, id, output);
+        Add(output.Length - start, new RecordContent(id, AcceptedAt: 0, IsEvent: false), StoreRecord.ExcludedKind);
+        Count++;
+        _endsWithIdOnly = true;
     }
 
     /// <summary>Skips the positions of missing events.</summary>
@@ -205,6 +226,11 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
     private bool BeginsChunk(byte kind)
     {
         if (_chunks.Count == 0 || _isChunkClosed)
+        {
+            return true;
+        }
+
+        if (_endsWithIdOnly && kind == StoreRecord.EventKind)
         {
             return true;
         }

@@ -27,15 +27,20 @@ internal interface IStoreRunner
         List<UserEvent> events = [];
         ulong lostCount = position < store.Start ? store.Start - position : 0;
         ulong next = position;
-        store.Read(ref next, events);
-        if (events.Count == 0)
+
+        // Compacted jobs are passed in one step, so that the reader reports one gap for them.
+        do
         {
+            ulong first = next;
+            store.Read(ref next, events);
+
             // The events may be in a file that is being repaired.
-            if (store.WaitFor(position, () => ReadFrom(position, read)))
+            if (events.Count == 0 && store.WaitFor(first, () => ReadFrom(position, read)))
             {
                 return null;
             }
         }
+        while (events.Count == 0 && store.IsCompactedAt(next));
 
         return _ => read(events, next, lostCount);
     });

@@ -14,6 +14,7 @@ internal sealed class DamagedSegment
 {
     private readonly Dictionary<EventId, int> _indexes = [];
     private readonly ByteBuffer _records = new();
+    private readonly bool _isCompacted;
 
     // The offset of each event among the records. An event that no member still had is listed without a
     // record.
@@ -28,6 +29,7 @@ internal sealed class DamagedSegment
     {
         File = file;
         Ids = ids;
+        _isCompacted = table is { IsCompacted: true };
         _events = new (bool IsThere, int Start, int Size)[ids.Count];
         MissingCount = ids.Count;
         for (int index = 0; index < ids.Count; index++)
@@ -113,34 +115,27 @@ internal sealed class DamagedSegment
     /// </param>
     public void Write(StoreSegment segment, ByteBuffer output)
     {
-        using ByteBuffer mark = new();
+        segment.IsCompacted = _isCompacted;
         int note = 0;
-        int missingCount = 0;
         for (int index = 0; index <= _events.Length; index++)
         {
             bool isEnd = index == _events.Length;
-            if (!isEnd && _events[index].Size == 0)
-            {
-                // The event must not be fetched when handlers have passed its position.
-                mark.Clear();
-                RecordContent.Write(StoreRecord.ExcludedKind, Ids[index], mark);
-                Add(mark.Written, segment, output);
-                missingCount++;
-                continue;
-            }
-
-            if (missingCount > 0)
-            {
-                segment.Pass(missingCount);
-                missingCount = 0;
-            }
-
             for (; note < _notes.Count && (_notes[note].Index <= index || isEnd); note++)
             {
                 Add(_records.Written.Slice(_notes[note].Start, _notes[note].Size), segment, output);
             }
 
-            if (!isEnd)
+            if (isEnd)
+            {
+                break;
+            }
+
+            if (_events[index].Size == 0)
+            {
+                // The event must not be fetched when handlers have passed its position.
+                segment.WriteIdOnly(Ids[index], output);
+            }
+            else
             {
                 Add(_records.Written.Slice(_events[index].Start, _events[index].Size), segment, output);
             }

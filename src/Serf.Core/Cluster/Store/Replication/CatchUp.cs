@@ -26,9 +26,9 @@ internal sealed class CatchUp(
 {
     /// <summary>
     /// Blocks of events that differ from a peer's permanently, for example because this node refuses some
-    /// events.
+    /// events, or was down during jobs that the peer has compacted.
     /// </summary>
-    private const int SettledCountMax = 1024;
+    private const int SettledCountMax = 8192;
 
     // How long a node that is behind waits for a state exchange. After that it continues without the events
     // that it may have missed.
@@ -508,6 +508,7 @@ internal sealed class CatchUp(
             return;
         }
 
+        ForgetDroppedBlocks();
         foreach ((ulong block, ulong sum) in transfer.Blocks)
         {
             // If too many events wait for earlier ones, they are dropped, and the peer must be asked again.
@@ -520,6 +521,18 @@ internal sealed class CatchUp(
 
         _transfer = null;
         Finish(now);
+    }
+
+    // They would keep later blocks from being settled, which would then be fetched at each state exchange.
+    private void ForgetDroppedBlocks()
+    {
+        foreach ((ulong block, ulong sum) in _settled.Keys)
+        {
+            if (block < BlockChecksums.BlockOf(writer.Floor))
+            {
+                _settled.Remove((block, sum));
+            }
+        }
     }
 
     // Ends a catch-up, even one that found no peer, and releases the live events that were held back.

@@ -108,6 +108,14 @@ internal sealed class EventFetcher(
             {
                 events.Add(eventRecord.ToEvent(EventStore.NoPosition, events.Count > 0 ? events[^1] : null));
             }
+            else if (record.Kind == StoreRecord.ExcludedKind && eventState.IsCatchingUp)
+            {
+                Node.ThrottledLog.Write(
+                    now,
+                    LogLevel.Info,
+                    $"serf: {request.Member.Name} has dropped finished jobs that this node has missed. Handlers for "
+                    + $"all user events do not get them");
+            }
         }
 
         if (writer.HasDamage)

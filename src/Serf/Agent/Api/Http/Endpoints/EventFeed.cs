@@ -275,6 +275,12 @@ internal sealed class EventFeed(
             return;
         }
 
+        // The positions of compacted jobs have no event.
+        if (next > _next + (ulong)events.Count)
+        {
+            lostCount = Math.Max(lostCount, next - _next - (ulong)events.Count);
+        }
+
         // After a reconnect the client has the events up to its last one. If that event is unknown, Resume
         // has reported the gap before the first read.
         ulong wanted = Math.Max(_next, _lastPosition + 1 ?? 0);
