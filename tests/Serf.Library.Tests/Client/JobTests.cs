@@ -99,6 +99,22 @@ public sealed class JobTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_job_with_a_key_is_requested_again_if_its_answer_is_lost()
+    {
+        (AgentProcess agent, _) = await StartAsync("a");
+        using RpcRelay relay = new(agent.RpcAddress);
+        ISerfCluster client = await _fixture.ConnectAsync(new() { Address = relay.Address });
+        await client.SendJobAsync("q", "creates the queue");
+
+        // The key ID of the reply to publish.
+        relay.LostReply = "\u00a2ID";
+        JobReceipt receipt = await client.SendJobAsync("q", "x", new SendJobOptions { Key = "k" });
+
+        Assert.True(receipt.IsRepeat);
+        Assert.Equal("waiting", await StateAsync(await OpenAsync(agent), receipt.Id));
+    }
+
+    [Fact]
     public async Task An_agent_that_would_ignore_the_key_gets_no_job()
     {
         (AgentProcess agent, _) = await StartAsync("a");

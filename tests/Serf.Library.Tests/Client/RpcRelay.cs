@@ -30,6 +30,9 @@ internal sealed class RpcRelay : IDisposable
     /// <summary>This key is renamed in requests, so the agent skips it like an older one.</summary>
     public string? HiddenRequestKey { get; init; }
 
+    /// <summary>The connection breaks in place of the first reply that has this text.</summary>
+    public string? LostReply { get; set; }
+
     public string Address => _listener.LocalEndpoint.ToString()!;
 
     public int ConnectionCount => Volatile.Read(ref _connectionCount);
@@ -88,6 +91,12 @@ internal sealed class RpcRelay : IDisposable
     private async Task<string> HideAsync(string bytes)
     {
         await Freeze;
+        if (LostReply is { } lost && bytes.Contains(lost, StringComparison.Ordinal))
+        {
+            LostReply = null;
+            throw new SocketException((int)SocketError.ConnectionReset);
+        }
+
         return Hide(bytes, HiddenKey);
     }
 

@@ -24,10 +24,17 @@ internal sealed class KeyedSender(
 
     private List<Action<Instant>> _postponed = [];
     private int _repeatCount;
+    private bool _isClosed;
 
     /// <inheritdoc cref="SerfNode.Send"/>
     public void Send(EventOrder order, Action<EventReceipt, EventRejection?> onCompleted, Instant now)
     {
+        if (_isClosed)
+        {
+            onCompleted(default, new(EventRejectionKind.Overload, StoredDelivery.Stopping));
+            return;
+        }
+
         if (_postponed.Count + _repeatCount >= Limits.StoreWaitingCountMax)
         {
             onCompleted(
@@ -75,6 +82,13 @@ internal sealed class KeyedSender(
         events.SendKeyed(order, keyed, (id, rejection) => End(keyed, id, rejection, onCompleted), now);
     }
 
+    /// <summary>Refuses the postponed jobs and all later ones, so that no sender waits for a stopped agent.</summary>
+    public void Close(Instant now)
+    {
+        _isClosed = true;
+        SendPostponed(now);
+    }
+
     public override void Advance(Instant now)
     {
         if (awaitsJobs())
@@ -83,14 +97,19 @@ internal sealed class KeyedSender(
             return;
         }
 
+        SendPostponed(now);
+    }
+
+    public override void Verify() =>
+        Invariant.Holds(_postponed.Count == 0 || DueAt != Instant.Never, "a postponed job has a timer");
+
+    private void SendPostponed(Instant now)
+    {
         DueAt = Instant.Never;
         List<Action<Instant>> calls = _postponed;
         _postponed = [];
         calls.ForEach(call => call(now));
     }
-
-    public override void Verify() =>
-        Invariant.Holds(_postponed.Count == 0 || DueAt != Instant.Never, "a postponed job has a timer");
 
     private string? ObstacleOf(UserEvent unsent)
     {

@@ -109,6 +109,19 @@ public sealed class KeyedSenderTests
     }
 
     [Fact]
+    public void A_node_that_stops_refuses_a_job_that_waits_for_its_store_to_be_read()
+    {
+        _world.Kill(_sender);
+        SerfHost restarted = _world.Add("sender", ClusterWorld.Plain, store: _disk);
+        List<Answer> answers = Begin(restarted, Order("a"));
+        Assert.Empty(answers);
+
+        restarted.Serf.CloseEvents(static () => { }, _world.Now);
+
+        Assert.Equal(new(EventRejectionKind.Overload, "the agent is stopping"), answers.Single().Rejection);
+    }
+
+    [Fact]
     public void A_new_node_knows_the_key_of_a_job_that_has_ended_before_it_joined()
     {
         EventId id = Send(_sender, Order("a")).Id;
