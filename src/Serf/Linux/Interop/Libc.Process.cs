@@ -33,6 +33,7 @@ internal static unsafe partial class Libc
 
     public const short PollIn = 1;
     public const short PollOut = 4;
+    public const short PollError = 8;
 
     public const int WaitNoHang = 1;
     public const int WaitOwnChildren = 0x20000000;

@@ -15,6 +15,16 @@ public sealed class WorkerExitTests : StoredHandlerFixture
         Assert.Equal(["worker 0 1", "worker 1 1", "worker 2 1"], Lines());
     }
 
+    [Fact]
+    public void A_child_that_holds_the_output_does_not_hide_the_exit()
+    {
+        // It outlives each program, and ends when the test's directory is removed.
+        string child = "while [ -e \"$0\" ]; do sleep 0.1; done &";
+        Run("user", $"read -r line; {Record("worker", "echo")}; echo ok; read -r line; {child}", count: 3);
+
+        Assert.Equal(["worker 0 1", "worker 1 1", "worker 2 1"], Lines());
+    }
+
     [Theory]
     [InlineData("user", 2)]
     [InlineData("user,no-repeat", 1)]
