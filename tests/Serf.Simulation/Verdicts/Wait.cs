@@ -71,6 +71,8 @@ internal sealed class Wait(SimAgent agent, ISentEvent sent, EventId id, VerdictC
         Require(checker.ExamineReport(this, node.ToString(), report));
     }
 
+    void IResultSink.JobEnded(JobFate fate) => Outcome.Add(fate);
+
     void IResultSink.Ended()
     {
         agent.Note($"{this} ends with {Outcome.Verdict}");

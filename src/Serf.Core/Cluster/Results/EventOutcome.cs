@@ -54,11 +54,15 @@ internal sealed class EventOutcome(Expectation expectation)
     private readonly HashSet<string> _optional = [];
     private readonly HashSet<string> _ephemeral = [];
     private bool _isJob;
+    private bool _hasOtherHandlers;
 
     public Expectation Expectation => expectation;
 
     /// <summary>The last report of each node, ordered by name.</summary>
     public IReadOnlyDictionary<string, EventReport> Reports => _reports;
+
+    /// <summary>Null unless the verdict rests on the agent's job table, because no node has reported a run.</summary>
+    public JobFate? Fate { get; private set; }
 
     public int SucceededCount => Count(NodeOutcome.Succeeded);
 
@@ -101,6 +105,44 @@ internal sealed class EventOutcome(Expectation expectation)
         if (report.IsJob || report.State is RunState.Queued or RunState.Taken or RunState.Elsewhere)
         {
             _isJob = true;
+        }
+
+        if (!report.IsJob && report.State is RunState.Waiting or RunState.Ended or RunState.Merged or RunState.NotRun)
+        {
+            _hasOtherHandlers = true;
+        }
+    }
+
+    /// <summary>Lets the end of a job stand in for its worker's report. It comes after all reports.</summary>
+    public void Add(JobFate fate)
+    {
+        // The end of the job says nothing about other handlers, which any missing node may have too.
+        if (_hasOtherHandlers)
+        {
+            return;
+        }
+
+        // A worker's own word has the output, and a cancelled job may still be running.
+        if (_reports.Values.Any(static report => report.State is RunState.Ended or RunState.Taken))
+        {
+            return;
+        }
+
+        Fate = fate;
+        _isJob = true;
+
+        // A job needs no particular node.
+        foreach (string node in _reports.Keys.ToList())
+        {
+            if (!_reports[node].IsFinal)
+            {
+                _reports[node] = new EventReport(RunState.Elsewhere, []) { IsJob = true };
+            }
+        }
+
+        if (fate.ToReport() is { } ofWorker)
+        {
+            Add(fate.Worker, ofWorker);
         }
     }
 

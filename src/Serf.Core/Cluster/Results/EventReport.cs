@@ -176,6 +176,11 @@ internal interface IResultSink
     /// <summary>A node has sent a new report.</summary>
     void Reported(ByteString node, EventReport report);
 
+    /// <summary>The event is a job that has ended or failed. This comes after all reports of a wait.</summary>
+    void JobEnded(JobFate fate)
+    {
+    }
+
     /// <summary>
     /// This is the last call. Nodes whose handlers have not ended were reported once more before it.
     /// </summary>

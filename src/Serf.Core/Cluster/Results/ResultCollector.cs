@@ -51,6 +51,9 @@ internal sealed class ResultCollector(
     // A first answer is late this long after its round trip. The wait then lasts this long beyond an exchange.
     private static readonly TimeSpan _settleTime = TimeSpan.FromMilliseconds(500);
 
+    // For a node that does not know a job that has ended, if this node has no event for it either.
+    private static readonly TimeSpan _forgottenJobTimeout = TimeSpan.FromSeconds(3);
+
     private readonly List<PendingResults> _watches = [];
     private readonly List<PendingStop> _stops = [];
     private readonly List<PendingResults> _unwatched = [];
@@ -397,6 +400,13 @@ internal sealed class ResultCollector(
             pending.Target = report.Target;
             pending.Command = report.Command;
             pending.StartsUntil = report.StartsUntil;
+
+            // Nodes that have forgotten an old job would use up the whole wait.
+            if (report.State is RunState.Unknown or RunState.JoinedLater && FateOf(pending) is not null)
+            {
+                pending.UnknownUntil = Instant.Min(pending.UnknownUntil, now + _forgottenJobTimeout);
+            }
+
             Selection.Apply(pending, now);
             bool isDecisive = pending.Follows || (HandlerProbe.IsProbe(pending.Id) && !RecordProbe.IsProbe(pending.Id));
             if (isDecisive && pending.Only.IsEmpty && report.Target is not { Nodes.Count: > 0 })
@@ -559,8 +569,19 @@ internal sealed class ResultCollector(
             pending.Sink.Reported(name, ReportOfUnfinished(pending, name));
         }
 
+        if (FateOf(pending) is { } fate)
+        {
+            pending.Sink.JobEnded(fate);
+        }
+
         pending.Sink.Ended();
     }
+
+    // A retry is about new runs, and a request for one node about that node's runs.
+    private JobFate? FateOf(PendingResults pending) =>
+        pending is { Follows: true, Retry.Number: 0, Only.IsEmpty: true }
+            ? JobFate.Of(pending.Id, workQueue, members)
+            : null;
 
     private EventReport ReportOfUnfinished(PendingResults pending, ByteString name)
     {

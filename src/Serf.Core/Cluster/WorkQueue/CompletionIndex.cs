@@ -162,6 +162,18 @@ internal sealed class CompletionIndex(long countMax)
         return true;
     }
 
+    /// <summary>This node had the job until its end, and it had not called <c>serf leave</c>.</summary>
+    public void MarkWitnessed(EventId id)
+    {
+        if (_completions.TryGetValue(id, out Ending first))
+        {
+            _completions[id] = first with { IsWitnessed = true };
+        }
+    }
+
+    /// <inheritdoc cref="MarkWitnessed"/>
+    public bool IsWitnessed(EventId id) => _completions.GetValueOrDefault(id).IsWitnessed;
+
     /// <summary>Visits the completions that are remembered in full.</summary>
     public void VisitRecent(Action<JobCompletion> visit)
     {
@@ -212,5 +224,5 @@ internal sealed class CompletionIndex(long countMax)
         }
     }
 
-    private readonly record struct Ending(JobOutcome Outcome, uint Node, long At);
+    private readonly record struct Ending(JobOutcome Outcome, uint Node, long At, bool IsWitnessed = false);
 }

@@ -156,6 +156,11 @@ internal sealed partial class JobTable(long room)
             _keys?.AddEnded(completion.Id, job);
         }
 
+        if (job is { State.IsLeaving: false })
+        {
+            Completions.MarkWitnessed(completion.Id);
+        }
+
         if (job is not null)
         {
             Unlink(job);

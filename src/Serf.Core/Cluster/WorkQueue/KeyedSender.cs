@@ -57,6 +57,14 @@ internal sealed class KeyedSender(
             return;
         }
 
+        // The same nodes in another order must not make another job.
+        if (unsent.Target is { Nodes.Count: > 1 } target)
+        {
+            List<ByteString> nodes = [.. target.Nodes];
+            nodes.Sort(static (left, right) => left.CompareTo(right));
+            order = order with { WireName = target.WithNodes(nodes).AddTo(EventTarget.NameIn(order.WireName)) };
+        }
+
         // A repeat needs no room, so it is answered before anything can refuse it.
         ByteString keyed = KeyMark.AddTo(order.WireName.Span, order.Key.Span, order.Payload);
         if (table.Keys.Find(keyed, order.Payload) is { } first)

@@ -481,6 +481,16 @@ internal record struct RunsRecord(
     /// <inheritdoc cref="EventReport.ReplacedBy"/>
     public string? ReplacedBy { get; set; }
 
+    /// <summary>Only at the end, like the next two: the parts of a <see cref="JobFate"/>.</summary>
+    public string? JobState { get; set; }
+
+    public string? JobWorker { get; set; }
+
+    public string? JobFailure { get; set; }
+
+    public readonly JobFate? ToFate() =>
+        string.IsNullOrEmpty(JobState) ? null : new JobFate(JobState, JobWorker ?? "", JobFailure ?? "");
+
     public static string NameOf(RunState state) =>
         Array.Find(_states, entry => entry.State == state).Name ?? "unknown";
 
@@ -519,6 +529,13 @@ internal record struct RunsRecord(
         }
 
         IsJob = fields.Flag(6, "Item"u8, IsJob, isOptional: true);
+        if (fields.Includes(JobState is { Length: > 0 }))
+        {
+            JobFailure = fields.Text(18, "JobFailure"u8, JobFailure ?? "");
+            JobState = fields.Text(19, "JobState"u8, JobState ?? "");
+            JobWorker = fields.Text(20, "JobWorker"u8, JobWorker ?? "");
+        }
+
         KeepsEvents = fields.Flag(2, "KeepsEvents"u8, KeepsEvents);
         if (fields.Includes(Nearest is { Length: > 0 }))
         {

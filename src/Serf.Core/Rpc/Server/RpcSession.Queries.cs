@@ -218,6 +218,9 @@ internal sealed partial class RpcSession
         // Bytes of output in one record. Larger arrays would burden the garbage collector of both sides.
         private const int OutputSizeMax = 32 * 1024;
 
+        // The record that marks the end of the runs.
+        private RunsRecord _last;
+
         public ulong Sequence => sequence;
 
         public bool IsHistory { get; init; }
@@ -249,7 +252,10 @@ internal sealed partial class RpcSession
         public void Add(HistoryEntry entry) =>
             session.Send("", sequence, new HistoryRecord(entry), isRecord: true);
 
-        void IResultSink.Ended() => End(default(RunsRecord));
+        public void JobEnded(JobFate fate) =>
+            _last = new RunsRecord { JobState = fate.State, JobWorker = fate.Worker, JobFailure = fate.Failure };
+
+        void IResultSink.Ended() => End(_last);
 
         void IHistorySink.Ended(string error) => End(default(HistoryRecord), error);
 

@@ -528,12 +528,14 @@ internal sealed class RpcClient(IConnection connection, TimeSpan responseTimeout
 
     /// <summary>Asks for the results of an event, and passes on each report until the last one.</summary>
     /// <param name="print">Receives the output, if the request wants it.</param>
-    public void ReadReports(
+    /// <returns>Null unless the event is a job that has ended or failed.</returns>
+    public JobFate? ReadReports(
         FollowRunsRequest request, Action<string, EventReport> take, Action<string, long, byte[]>? print = null)
     {
         _reportsSequence = Write(RpcCommands.Runs, request);
         Confirm(RpcCommands.Runs, _reportsSequence);
         EndRecordsWithin(TimeSpan.FromTicks(request.Timeout / TimeSpan.NanosecondsPerTick));
+        JobFate? fate = null;
         bool isOver = Follow<RunsRecord>(record =>
         {
             if (record.State == RunsRecord.OutputState)
@@ -550,12 +552,15 @@ internal sealed class RpcClient(IConnection connection, TimeSpan responseTimeout
                 take(record.Node.ToString(), report);
             }
 
+            fate = record.ToFate();
             return report is not null;
         });
         if (!isOver || (print is not null && _isInterrupted))
         {
             throw new RpcClientException(ConnectionEnded, isAway: true);
         }
+
+        return fate;
     }
 
     /// <summary>Reads the records of a query; see docs/protocol/rpc.md#query-records.</summary>

@@ -42,6 +42,7 @@ internal static class ExpectFlag
             OutcomeVerdict.NoHandler => NoHandler(outcome, name, isQuery),
             OutcomeVerdict.NoRun => "no node has run a handler",
             OutcomeVerdict.JobQueued => "the item is still waiting for a free node",
+            OutcomeVerdict.JobWithoutResult when outcome.Fate is { } fate => fate.Text,
             OutcomeVerdict.JobWithoutResult =>
                 "no live node has a result: the job may be cancelled or expired; see 'serf history'",
             _ => null,

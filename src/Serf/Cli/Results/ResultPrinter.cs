@@ -99,7 +99,13 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
         }
 
         string total = $"{_outcome.SucceededCount} of {_outcome.CountedCount} nodes succeeded{Output?.Summary}";
-        Style.PrintTotal(context, total, isJson);
+
+        // "0 nodes succeeded" would claim a failure that nobody knows of.
+        if (_outcome.Fate is not { State: JobFate.Ended })
+        {
+            Style.PrintTotal(context, total, isJson);
+        }
+
         int status = isOver ? ExpectFlag.Conclude(context, _outcome, name) : 1;
         return Output?.Conclude(status) ?? status;
     }
@@ -120,7 +126,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
         request.WantsOutput = Output is not null;
         try
         {
-            client.ReadReports(
+            JobFate? fate = client.ReadReports(
                 request,
                 (node, report) =>
                 {
@@ -132,6 +138,11 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
                     Style.RecordOutput(node);
                     _shownOutput!.Add(node, skipped, bytes);
                 });
+            if (fate is not null && Rollout is null)
+            {
+                AddFate(fate);
+            }
+
             Style.RecordEnd(Reports);
         }
         finally
@@ -235,6 +246,18 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
 
     public static string Shown(TimeSpan duration) =>
         GoDuration.ToText(TimeSpan.FromMilliseconds(Math.Round(duration.TotalMilliseconds)));
+
+    private void AddFate(JobFate fate)
+    {
+        _outcome.Add(fate);
+        if (_outcome.Fate is { Worker.Length: > 0 })
+        {
+            // The worker may have reported that it has no run.
+            _printed.Remove((fate.Worker, IsOutOfOrder: false));
+            context.Output.Write(isJson ? "" : _erase);
+            context.Error.Write($"Note: {VisibleText.Of(fate.Text)}\n");
+        }
+    }
 
     private void HandleReport(string node, EventReport report)
     {

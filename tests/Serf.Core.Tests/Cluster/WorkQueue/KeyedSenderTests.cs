@@ -69,6 +69,17 @@ public sealed class KeyedSenderTests
             _worker.Delivered.OfType<UserEvent>().Select(static job => job.Id));
     }
 
+    [Fact]
+    public void The_order_of_the_nodes_makes_no_other_job()
+    {
+        EventOrder For(SerfHost one, SerfHost other) =>
+            Order("a") with { WireName = new EventTarget([one.Serf.Name, other.Serf.Name], Tags.Empty).AddTo(_queue) };
+
+        EventReceipt first = Send(_sender, For(_worker, _sender));
+
+        Assert.Equal(first with { IsRepeat = true }, Send(_sender, For(_sender, _worker)));
+    }
+
     [Theory]
     [InlineData(null)]
     [InlineData("input/output error")]

@@ -57,6 +57,7 @@ internal sealed class OutputFollower(
     private int _callCount;
     private int _fullCount;
     private bool _hasAllReports;
+    private JobFate? _fate;
     private Instant _endsAt;
     private Instant _fullAt;
     private Instant _remindAt;
@@ -98,6 +99,8 @@ internal sealed class OutputFollower(
             Finish(source, isComplete: false);
         }
     }
+
+    public void JobEnded(JobFate fate) => _fate = fate;
 
     public void Ended()
     {
@@ -180,6 +183,11 @@ internal sealed class OutputFollower(
         if (_hasAllReports && _open.Count == 0 && !IsOver)
         {
             IsOver = true;
+            if (_fate is not null)
+            {
+                sink.JobEnded(_fate);
+            }
+
             sink.Ended();
         }
     }

@@ -176,7 +176,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
             else if (!request.IsGone)
             {
                 new RunFeed(request.Session, agent, feeds, wait, counts) { IsNew = true, Tail = tail }
-                    .Start(receipt.Id, isKnown: true, sent);
+                    .Start(receipt, sent);
             }
         });
         return null;

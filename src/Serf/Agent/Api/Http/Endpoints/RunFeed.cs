@@ -41,6 +41,7 @@ internal sealed class RunFeed(
     private bool _hasBegun;
     private bool _isWhole;
     private bool _isOver;
+    private bool _isRepeat;
 
     /// <summary>The event was sent for this request.</summary>
     public bool IsNew { get; init; }
@@ -65,6 +66,13 @@ internal sealed class RunFeed(
 
     /// <summary>The signature of the retry; null for none.</summary>
     public Signature? Signature { get; init; }
+
+    /// <summary>Follows the event that the request has sent, or has repeated.</summary>
+    public void Start(EventReceipt receipt, string first)
+    {
+        _isRepeat = receipt.IsRepeat;
+        Start(receipt.Id, isKnown: true, first);
+    }
 
     /// <param name="isKnown">This node knows the event.</param>
     /// <param name="first">A line that comes first, if the event is known; may be empty.</param>
@@ -129,6 +137,15 @@ internal sealed class RunFeed(
         session.AwaitRoom();
     }
 
+    public void JobEnded(JobFate fate)
+    {
+        _outcome.Add(fate);
+        if (_outcome.Fate is { Worker.Length: > 0 })
+        {
+            SendReport(fate.Worker);
+        }
+    }
+
     public void Ended()
     {
         if (!_hasBegun && !_isOver)
@@ -141,7 +158,7 @@ internal sealed class RunFeed(
             // A node that has not finished gets a last line after its output.
             _outcome.Reports.Keys.Where(node => IsSentLast(node) || _printing.Contains(node)).ToList()
                 .ForEach(node => Send(LineOf(node), endedNode: node));
-            Send(expectation is null ? "" : Counts());
+            Send(LastLine());
             _isWhole = true;
             _ = SendLate(default);
         }
@@ -213,7 +230,18 @@ internal sealed class RunFeed(
         }
     }
 
-    private bool IsSentLast(string node) => RunJson.ComesLast(_outcome.Reports[node]);
+    private bool IsSentLast(string node)
+    {
+        EventReport report = _outcome.Reports[node];
+
+        // Such a line would look like a failure, although the job may turn out to have succeeded long ago.
+        if (_isRepeat && report.State is RunState.Down or RunState.Unknown or RunState.Silent)
+        {
+            return true;
+        }
+
+        return RunJson.ComesLast(report);
+    }
 
     private void SendReport(string node)
     {
@@ -249,6 +277,33 @@ internal sealed class RunFeed(
         }
     }
 
+    private string LastLine()
+    {
+        if (expectation is not null)
+        {
+            return Counts();
+        }
+
+        // Clients without keys were written for an answer in which each further line is a node.
+        if (!_isRepeat || _outcome.Fate is null)
+        {
+            return "";
+        }
+
+        using JsonWriter json = new();
+        json.BeginObject().Text("kind"u8, "job");
+        AddFate(json);
+        return json.EndObject() + "\n";
+    }
+
+    private void AddFate(JsonWriter json)
+    {
+        if (_outcome.Fate is { } fate)
+        {
+            json.Text("job_state"u8, fate.State).Text("note"u8, fate.Text);
+        }
+    }
+
     private string Counts()
     {
         using JsonWriter json = new();
@@ -256,6 +311,7 @@ internal sealed class RunFeed(
         json.Number("succeeded"u8, _outcome.SucceededCount);
         json.Number("failed"u8, _outcome.Count(NodeOutcome.Failed));
         json.Key("success"u8).Bool(_outcome.Verdict == OutcomeVerdict.Success);
+        AddFate(json);
         _ = Kept(_outcome.Verdict) is { } kept ? json.Text("kept"u8, kept) : json;
         if (Files is not null && agent.ManifestOf(Files.Id) is { } manifest)
         {

@@ -1,0 +1,79 @@
+using System.Linq;
+using Serf.Cluster.History;
+using Serf.Cluster.Members;
+using Serf.Cluster.WorkQueue;
+
+namespace Serf.Cluster.Results;
+
+/// <summary>
+/// How a job has ended, by the table of the agent that waits for it
+/// (<c>docs/protocol/results.md#ended-jobs</c>). It outlives the worker and the worker's history.
+/// </summary>
+/// <param name="State">One of the constants, which clients see.</param>
+/// <param name="Worker">The node of a success or a failure, or its hash if it is forgotten. Otherwise empty.</param>
+/// <param name="Failure">Empty unless the job has failed.</param>
+internal sealed record JobFate(string State, string Worker = "", string Failure = "")
+{
+    public const string Succeeded = "succeeded";
+    public const string Failed = "failed";
+    public const string Cancelled = "cancelled";
+    public const string Expired = "expired";
+
+    /// <summary>Nobody knows how it has ended.</summary>
+    public const string Ended = "ended";
+
+    /// <summary>A sentence for users.</summary>
+    public string Text => State switch
+    {
+        Succeeded => $"the job has succeeded on {Worker}; its output is not available",
+        Failed => $"the job has failed on {Worker}; its output is not available",
+        Cancelled => "the job was cancelled",
+        Expired => "the job has expired",
+        _ => "the job has ended, and may have succeeded, but no live node has a result. Sent under a new key or "
+            + "without one, it may run twice",
+    };
+
+    /// <returns>Null if the event is no job, or is still open.</returns>
+    public static JobFate? Of(EventId id, WorkQueueCoordinator workQueue, IMemberView members)
+    {
+        if (workQueue.Administration.Find(id) is { State.Phase: JobPhase.Failed, Node.Length: > 0 } failed)
+        {
+            return new(Failed, failed.Node, failed.State.Reason.IsEmpty ? Failed : failed.State.Reason.ToString());
+        }
+
+        if (workQueue.Administration.FindEnd(id) is not { } end)
+        {
+            return null;
+        }
+
+        // Only a tombstone is left.
+        if (end.Node == 0)
+        {
+            return new(Ended);
+        }
+
+        if (end.Outcome != JobOutcome.Ok)
+        {
+            return new(end.Outcome == JobOutcome.Expired ? Expired : Cancelled);
+        }
+
+        // A job that has called serf leave counts as done even without a result, and its completion looks like a
+        // success. Beside an earlier release, its worker does not even say that it has called it.
+        if (!workQueue.HasWitnessedEnd(id) || members.All.Any(static member =>
+            member is { Status: MemberStatus.Alive, Release: { IsSupported: true, AwaitsLeavingJobs: false } }))
+        {
+            return new(Ended);
+        }
+
+        ClusterMember? worker = members.All.FirstOrDefault(member => EventOrigin.HashOf(member.Name.Span) == end.Node);
+        return new(Succeeded, worker?.Name.ToString() ?? $"{end.Node:x8}");
+    }
+
+    /// <returns>What the worker would report, less its command and output; null if the job has no worker.</returns>
+    public EventReport? ToReport() => State switch
+    {
+        Succeeded => new(RunState.Ended, []) { IsJob = true },
+        Failed => EventReport.FailureOfCommand(Failure) with { IsJob = true },
+        _ => null,
+    };
+}
