@@ -42,6 +42,12 @@ internal interface IPartObserver
     /// <summary>The event store is full, and wants to compact these files.</summary>
     FinishedJobs FindFinishedJobs(List<OldFile> files);
 
+    /// <returns>The hashes of the names that are queues, or have been.</returns>
+    IEnumerable<uint> QueueHashes();
+
+    /// <returns>Whether this node has a handler for all user events, or a <c>user:NAME</c> for such a hash.</returns>
+    bool HasEventHandlerForAny(HashSet<uint> hashes);
+
     /// <returns>Whether events of this name are jobs of a declared queue.</returns>
     bool IsQueue(ByteString name);
 

@@ -49,6 +49,11 @@ internal sealed partial class SerfNode : IPartObserver
     FinishedJobs IPartObserver.FindFinishedJobs(List<OldFile> files) =>
         _workQueue.Administration.FindFinishedJobs(files);
 
+    IEnumerable<uint> IPartObserver.QueueHashes() => _workQueue.Administration.QueueHashes();
+
+    bool IPartObserver.HasEventHandlerForAny(HashSet<uint> hashes) =>
+        _workQueue.Administration.HasEventHandlerForAny(hashes);
+
     bool IPartObserver.IsQueue(ByteString name) => _workQueue.IsQueue(name);
 
     bool IPartObserver.IsJob(UserEvent unsent) => JobClassifier.CanBeJob(unsent) && Jobs.IsQueue(unsent.Name);

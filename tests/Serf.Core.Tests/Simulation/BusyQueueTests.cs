@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Globalization;
 using System.Linq;
 using Serf.Cluster.Store;
 using Serf.Primitives;
@@ -44,12 +45,15 @@ public sealed class BusyQueueTests
             }
         }
 
+        int returnedAt = log.Count;
         cluster.Start(absent);
 
         // It would take longer if each event waited for the job before it.
         cluster.RunUntil(events.Unfinished, seconds: 20);
         Assert.Null(events.Examine());
-        Assert.Contains(log, static line => line.Contains("has dropped finished jobs", StringComparison.Ordinal));
+        Assert.InRange(SimStore.ReadAll(absent.Agent!.Store!.Events).Count, 0, RoundCount * JobsPerRound / 2);
+        Assert.DoesNotContain(log.Skip(returnedAt), IsLossWarning);
+        Assert.Equal(0, MissedCountOf(absent));
         Assert.DoesNotContain(log, static line => line.Contains("was not found", StringComparison.Ordinal));
         Assert.DoesNotContain(absent.Runs, static run => run.Handler.Contains("mail", StringComparison.Ordinal));
         cluster.Run(5);
@@ -58,6 +62,48 @@ public sealed class BusyQueueTests
             Assert.Equal(0UL, agent.Store!.Events.Floor);
             Assert.InRange(agent.Store.Events.Size, 0, StoreSize);
         }
+    }
+
+    [Theory]
+    [Trait("Category", "Long")]
+    [InlineData("user=audit", false, true)]
+    [InlineData("user:mail=audit", true, true)]
+    [InlineData("user:revoke=audit", true, false)]
+    public void A_returning_machine_counts_once_the_compacted_jobs_that_it_has_a_handler_for(
+        string handler, bool doOthersRestart, bool isLoss)
+    {
+        SimCluster cluster = Form(seed: 1, handler, out _, out List<string> log);
+        Machine absent = cluster.Machines[2];
+
+        // The absent machine has these jobs, so they are no loss.
+        SendJobs(cluster, cluster.Machines[0].Agent!);
+        cluster.Run(20);
+        absent.Agent!.Stop();
+        cluster.Run(10);
+        if (doOthersRestart)
+        {
+            Restart(cluster, cluster.Machines[0]);
+            Restart(cluster, cluster.Machines[1]);
+        }
+
+        for (int round = 1; round < RoundCount; round++)
+        {
+            SendJobs(cluster, cluster.Machines[0].Agent!);
+        }
+
+        cluster.Start(absent);
+        cluster.Run(120);
+
+        EventStore store = absent.Agent!.Store!.Events;
+        int lackedCount = (RoundCount * JobsPerRound) - (int)store.End;
+        Assert.InRange(lackedCount, JobsPerRound, RoundCount * JobsPerRound);
+        Assert.Equal(isLoss ? lackedCount : 0, MissedCountOf(absent));
+        Assert.Equal(isLoss, log.Exists(IsLossWarning));
+
+        log.Clear();
+        Restart(cluster, absent);
+        Assert.Equal(0, MissedCountOf(absent));
+        Assert.DoesNotContain(log, IsLossWarning);
     }
 
     [Fact]
@@ -122,6 +168,19 @@ public sealed class BusyQueueTests
         cluster.Form(3);
         cluster.Run(10);
         return cluster;
+    }
+
+    private static bool IsLossWarning(string line) => line.Contains("events were missed", StringComparison.Ordinal);
+
+    private static int MissedCountOf(Machine machine) => machine.Agent!.Host.Serf.Losses()
+        .Where(static loss => loss.Key == "missed_events")
+        .Sum(static loss => int.Parse(loss.Value, CultureInfo.InvariantCulture));
+
+    private static void Restart(SimCluster cluster, Machine machine)
+    {
+        machine.Agent!.Kill(isPowerLost: false);
+        cluster.Start(machine);
+        cluster.Run(20);
     }
 
     private static void SendJobs(SimCluster cluster, SimAgent sender)

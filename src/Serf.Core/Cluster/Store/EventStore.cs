@@ -269,10 +269,11 @@ internal sealed partial class EventStore
     /// time on are omitted.
     /// </param>
     /// <param name="known">The <see cref="EventId.Mixed"/> of events that are left out.</param>
+    /// <param name="compacted">Receives the times of the jobs that are left out, and are not known.</param>
     /// <returns>The first time whose events were not copied.</returns>
     public ulong CopyTimes(
         ulong from, ulong to, int sizeMax, ByteBuffer output, ulong hiddenFrom = ulong.MaxValue,
-        HashSet<ulong>? known = null)
+        HashSet<ulong>? known = null, CompactedJobs? compacted = null)
     {
         List<(ulong Time, int Start, int Size)> found = [];
         using ByteBuffer records = new();
@@ -289,7 +290,14 @@ internal sealed partial class EventStore
 
             found.Clear();
             records.Clear();
-            Collect(block, (from, to, hiddenFrom), found, records);
+            foreach (EventId id in Collect(block, (from, to, hiddenFrom), found, records))
+            {
+                if (known?.Contains(id.Mixed) != true)
+                {
+                    compacted?.Add(id.Time);
+                }
+            }
+
             found.RemoveAll(one => known?.Contains(IdAt(records.Written[one.Start..]).Mixed) == true);
             found.Sort();
             for (int next = 0; next < found.Count; next++)
@@ -405,7 +413,8 @@ internal sealed partial class EventStore
         return true;
     }
 
-    private void Collect(
+    /// <returns>The compacted jobs of those times.</returns>
+    private List<EventId> Collect(
         ulong block,
         (ulong From, ulong To, ulong HiddenFrom) times,
         List<(ulong Time, int Start, int Size)> found,
@@ -413,7 +422,7 @@ internal sealed partial class EventStore
     {
         HashSet<EventId> withdrawn = [];
         ulong compactedUntil = CompactedUntil;
-        bool hasNamedCompacted = false;
+        List<EventId> compacted = [];
         _chunks.Visit(block, block, (in StoreRecord record, ulong _) =>
         {
             bool isSent = record.Kind == StoreRecord.SentKind;
@@ -426,15 +435,12 @@ internal sealed partial class EventStore
                 CopyForPeer(record, eventRecord, compactedUntil, output);
                 found.Add((eventRecord.Time, start, output.Length - start));
             }
-            else if (record.Kind == StoreRecord.ExcludedKind && !hasNamedCompacted)
+            else if (record.Kind == StoreRecord.ExcludedKind && RecordContent.Of(record) is { Id: EventId id })
             {
-                // One ID tells the peer that it does not get all events.
-                ulong time = RecordContent.Of(record)?.Id.Time ?? ulong.MaxValue;
-                if (time <= compactedUntil && BlockChecksums.BlockOf(time) == block && time >= times.From && time < end)
+                bool isInRange = BlockChecksums.BlockOf(id.Time) == block && id.Time >= times.From && id.Time < end;
+                if (isInRange && id.Time <= compactedUntil)
                 {
-                    hasNamedCompacted = true;
-                    found.Add((time, output.Length, record.Whole.Length));
-                    output.Write(record.Whole);
+                    compacted.Add(id);
                 }
             }
             else if (RecordContent.Of(record) is { IsWithdrawn: true } content)
@@ -446,6 +452,8 @@ internal sealed partial class EventStore
         {
             found.RemoveAll(one => withdrawn.Contains(IdAt(output.Written[one.Start..])));
         }
+
+        return compacted;
     }
 
     private static void CopyForPeer(

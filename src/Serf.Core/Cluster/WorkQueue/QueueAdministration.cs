@@ -56,6 +56,13 @@ internal sealed class QueueAdministration(
     /// <inheritdoc cref="IPartObserver.FindFinishedJobs"/>
     public FinishedJobs FindFinishedJobs(List<OldFile> files) => new TombstoneSnapshot(files, table, registry);
 
+    /// <inheritdoc cref="IPartObserver.QueueHashes"/>
+    public IEnumerable<uint> QueueHashes() =>
+        table.Queues.Where(static queue => queue.Epoch > 0).Select(static queue => queue.Hash);
+
+    /// <inheritdoc cref="IPartObserver.HasEventHandlerForAny"/>
+    public bool HasEventHandlerForAny(HashSet<uint> hashes) => registry.HandlesAny(hashes);
+
     public string PauseOf(Instant now)
     {
         if (outdated.Obstacle is { } obstacle)

@@ -287,6 +287,10 @@ internal sealed class WorkerRegistry(
     /// <summary>Whether this node has a <c>user:NAME</c> handler for exactly this name.</summary>
     public bool HandlesByName(JobQueue queue) => _named.Contains(queue.Hash);
 
+    /// <inheritdoc cref="IPartObserver.HasEventHandlerForAny"/>
+    public bool HandlesAny(HashSet<uint> hashes) =>
+        hashes.Overlaps(_named) || _named.Contains(EventOrigin.HashOf([]));
+
     /// <summary>Whether another member that has not left has a <c>one:</c> handler, or may have.</summary>
     public bool MayHaveWorker(ByteString name) => peers.All.Exists(peer => MayBeWorker(peer, name));
 

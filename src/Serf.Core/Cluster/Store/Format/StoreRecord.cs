@@ -58,6 +58,12 @@ internal readonly ref struct StoreRecord
     /// <summary>A <see cref="History.ClosingEvent"/> that only this node has. It occupies no position.</summary>
     public const byte ClosingKind = 14;
 
+    /// <summary>Only in an answer to a peer: the names that the compacted jobs may have had.</summary>
+    public const byte CompactedNamesKind = 15;
+
+    /// <summary>Only in an answer to a peer: the Lamport times of the compacted jobs of one block.</summary>
+    public const byte CompactedTimesKind = 16;
+
     /// <summary>
     /// The maximum size of kind and body together. It limits the harm that a damaged size field can do.
     /// </summary>

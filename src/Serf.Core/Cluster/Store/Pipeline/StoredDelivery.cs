@@ -65,7 +65,7 @@ internal sealed class StoredDelivery
         _gapRecovery = new GapRecovery(node, eventState, Writer, _reorderBuffer, Fetcher, members, peers);
         Unsent = new UnsentEvents(node, store.Store, eventState, Writer, recordOwn, members, broadcasts, _sender);
         CatchUp = new CatchUp(node, eventState, Writer, _reorderBuffer, Fetcher, Unsent, members);
-        Server = new EventServer(Writer, Unsent, members, peers);
+        Server = new EventServer(node, Writer, Unsent, members, peers);
         SegmentRecovery missing = new(node, Writer, CatchUp, members, peers);
         Provisional = new ProvisionalEvents(node, eventState, Writer, Unsent, members, _sender, SendCopy);
         Parts = [Writer, Fetcher, _gapRecovery, CatchUp, missing, Unsent, Provisional];
@@ -74,6 +74,9 @@ internal sealed class StoredDelivery
     public StoreWriter Writer { get; }
 
     public EventFetcher Fetcher { get; }
+
+    /// <summary>Lamport times whose events were missed, because the other stores have dropped them.</summary>
+    public ulong LostCount => CatchUp.LostCount + Fetcher.MissedJobs.Count;
 
     public EventServer Server { get; }
 

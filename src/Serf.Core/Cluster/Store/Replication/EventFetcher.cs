@@ -48,6 +48,8 @@ internal sealed class EventFetcher(
     private ClusterMember? _lastSource;
     private Instant _flowsUntil = Instant.LongAgo;
 
+    public MissedJobs MissedJobs { get; } = new(node, writer.TimeMax);
+
     /// <summary>A further request would have to wait.</summary>
     public bool IsBusy(Instant now) => _open.Exists(request => now < request.OverdueAt) || IsReceiving(now);
 
@@ -100,6 +102,7 @@ internal sealed class EventFetcher(
         }
 
         List<UserEvent> events = [];
+        CompactedJobs compacted = new();
         ReadOnlySpan<byte> records = unpacked.Written;
         while (StoreRecord.TryRead(ref records, out StoreRecord record))
         {
@@ -108,16 +111,13 @@ internal sealed class EventFetcher(
             {
                 events.Add(eventRecord.ToEvent(EventStore.NoPosition, events.Count > 0 ? events[^1] : null));
             }
-            else if (record.Kind == StoreRecord.ExcludedKind && eventState.IsCatchingUp)
+            else
             {
-                Node.ThrottledLog.Write(
-                    now,
-                    LogLevel.Info,
-                    $"serf: {request.Member.Name} has dropped finished jobs that this node has missed. Handlers for "
-                    + $"all user events do not get them");
+                compacted.Read(record);
             }
         }
 
+        MissedJobs.Record(compacted, request);
         if (writer.HasDamage)
         {
             UserEvent[] all = [.. events];
@@ -150,6 +150,7 @@ internal sealed class EventFetcher(
             peers.Transfers.PieceSizeFor(request.Member, now) / SizePerKnown, CallHeader.KnownCountMax);
         if (!request.Member.Release.TakesCallsAndTrees || writer.HasDamage)
         {
+            request.LackedFrom = writer.TimeMax + 1;
             Send(request, [], countMax, now);
             return;
         }

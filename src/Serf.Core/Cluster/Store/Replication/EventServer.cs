@@ -8,7 +8,8 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster.Store.Replication;
 
 /// <summary>Sends members the stored events that their <see cref="EventFetcher"/> asks for.</summary>
-internal sealed class EventServer(StoreWriter writer, UnsentEvents unsent, IMemberView members, PeerClient peers)
+internal sealed class EventServer(
+    NodeContext node, StoreWriter writer, UnsentEvents unsent, IMemberView members, PeerClient peers)
 {
     /// <summary>The bytes of all pieces that wait for the disk.</summary>
     private const int OpenSizeMax = 64 * Limits.StorePieceSize;
@@ -32,11 +33,14 @@ internal sealed class EventServer(StoreWriter writer, UnsentEvents unsent, IMemb
         ulong to = request.To;
         ulong hiddenFrom = unsent.HiddenFrom;
         NodeAddress address = member.Address;
+        CompactedJobs compacted = new();
+        compacted.Queues.UnionWith(node.Observer.QueueHashes());
         writer.Run((store, _) =>
         {
             using ByteBuffer records = new();
             HashSet<ulong>? known = header.Known.Count == 0 ? null : [.. header.Known];
-            ulong next = store.CopyTimes(from, to, size, records, hiddenFrom, known);
+            ulong next = store.CopyTimes(from, to, size, records, hiddenFrom, known, compacted);
+            compacted.Write(records);
             ByteBuffer message = new();
             message.WriteByte((byte)SerfMessageType.StoreResponse);
             StoreResponse.Write(token, next, records.Written, message);

@@ -27,6 +27,9 @@ internal sealed class RangeRequest(ClusterMember member, ulong from, ulong to)
     /// <inheritdoc cref="PieceFetch.WorkTime"/>
     public TimeSpan WorkTime { get; init; }
 
+    /// <summary>The node may have earlier events that the request does not name as known.</summary>
+    public ulong LackedFrom { get; set; }
+
     /// <summary>The first time that the piece does not cover.</summary>
     public ulong Next { get; set; }
 

@@ -184,6 +184,22 @@ public sealed class EventFeedTests
         Assert.Equal(["gap", .. Enumerable.Repeat("user after", Limits.HistoryCountMax)], Read(bed, late));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public void A_client_learns_how_many_compacted_jobs_followed_its_last_event(int earlierJobCount)
+    {
+        HttpFixture bed = new(new CompactedEvents("job"));
+        string[] names = [.. Enumerable.Repeat("job", earlierJobCount), "last", "job", "job", "job", "next"];
+        UserEvent[] events = [.. names.Select(static (name, index) => NewEvent((ulong)index + 1, name))];
+        Array.ForEach(events, bed.Deliver);
+
+        string begun = bed.Get("/v1/events?type=user", $"Last-Event-ID: {events[earlierJobCount].Id}\n").Body;
+
+        Assert.Contains("""{"event":"gap","lost":3}""", begun, StringComparison.Ordinal);
+        Assert.Equal(["gap", "user next"], Read(bed, begun));
+    }
+
     [Fact]
     public void A_sender_is_named_as_soon_as_it_is_a_member()
     {

@@ -27,6 +27,11 @@ internal sealed class HttpFixture
     {
     }
 
+    public HttpFixture(IPastEvents past)
+        : this((null, past), "", isFile: false, allowsControl: false)
+    {
+    }
+
     /// <summary>Another connection to the same agent.</summary>
     public HttpFixture(HttpFixture other)
         : this((other.Feeds, other.Past), "", isFile: false, allowsControl: false)

@@ -275,31 +275,29 @@ internal sealed class EventFeed(
             return;
         }
 
-        // The positions of compacted jobs have no event.
-        if (next > _next + (ulong)events.Count)
-        {
-            lostCount = Math.Max(lostCount, next - _next - (ulong)events.Count);
-        }
-
         // After a reconnect the client has the events up to its last one. If that event is unknown, Resume
         // has reported the gap before the first read.
         ulong wanted = Math.Max(_next, _lastPosition + 1 ?? 0);
-        bool isReported = _last is not null && _lastPosition is null && _next == 0;
-        if (_next + lostCount > wanted && !isReported)
+        if (_last is not null && _lastPosition is null && _next == 0)
         {
-            session.Send(feeds.Gap(_next + lostCount - wanted));
+            wanted = lostCount;
         }
 
-        // Without an event store an event does not know its position, and there are no gaps.
+        // Without an event store an event does not know its position, and there are no gaps between events.
         ulong position = next - (ulong)events.Count;
         foreach (UserEvent userEvent in events)
         {
-            if (IsMissed(userEvent, Math.Min(userEvent.Position, position++)))
+            ulong own = Math.Min(userEvent.Position, position++);
+            ReportGap(wanted, own);
+            wanted = Math.Max(wanted, own + 1);
+            if (IsMissed(userEvent, own))
             {
                 Send(userEvent, cameAt: 0);
             }
         }
 
+        // The positions of compacted jobs have no event, and may also follow the events.
+        ReportGap(wanted, next);
         _next = Math.Max(next, _next);
         _isCurrent = events.Count == 0 && _next >= feeds.End;
         if (_isCurrent)
@@ -313,6 +311,14 @@ internal sealed class EventFeed(
         else
         {
             session.AwaitRoom();
+        }
+    }
+
+    private void ReportGap(ulong from, ulong end)
+    {
+        if (end > from)
+        {
+            session.Send(feeds.Gap(end - from));
         }
     }
 
