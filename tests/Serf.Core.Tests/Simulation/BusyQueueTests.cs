@@ -45,14 +45,13 @@ public sealed class BusyQueueTests
             }
         }
 
-        int returnedAt = log.Count;
         cluster.Start(absent);
 
         // It would take longer if each event waited for the job before it.
         cluster.RunUntil(events.Unfinished, seconds: 20);
         Assert.Null(events.Examine());
         Assert.InRange(SimStore.ReadAll(absent.Agent!.Store!.Events).Count, 0, RoundCount * JobsPerRound / 2);
-        Assert.DoesNotContain(log.Skip(returnedAt), IsLossWarning);
+        Assert.DoesNotContain(log, static line => line.Contains("finished jobs", StringComparison.Ordinal));
         Assert.Equal(0, MissedCountOf(absent));
         Assert.DoesNotContain(log, static line => line.Contains("was not found", StringComparison.Ordinal));
         Assert.DoesNotContain(absent.Runs, static run => run.Handler.Contains("mail", StringComparison.Ordinal));
