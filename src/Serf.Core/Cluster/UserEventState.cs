@@ -59,6 +59,9 @@ internal sealed class UserEventState(EventBuffer buffer)
     /// <summary>The time after the latest event that was read from an event store, this node's or another's.</summary>
     public ulong FetchedUntil { get; set; }
 
+    /// <summary>At the start, the store had only the IDs of some jobs up to this time. 0 if it had none.</summary>
+    public ulong CompactedUntil { get; set; }
+
     /// <summary>When the last event was accepted.</summary>
     public Instant LastAt { get; set; } = Instant.LongAgo;
 

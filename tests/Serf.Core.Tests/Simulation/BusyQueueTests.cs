@@ -51,7 +51,7 @@ public sealed class BusyQueueTests
         cluster.RunUntil(events.Unfinished, seconds: 20);
         Assert.Null(events.Examine());
         Assert.InRange(SimStore.ReadAll(absent.Agent!.Store!.Events).Count, 0, RoundCount * JobsPerRound / 2);
-        Assert.DoesNotContain(log, static line => line.Contains("finished jobs", StringComparison.Ordinal));
+        Assert.DoesNotContain(log, IsLossWarning);
         Assert.Equal(0, MissedCountOf(absent));
         Assert.DoesNotContain(log, static line => line.Contains("was not found", StringComparison.Ordinal));
         Assert.DoesNotContain(absent.Runs, static run => run.Handler.Contains("mail", StringComparison.Ordinal));

@@ -199,6 +199,9 @@ internal sealed class EventGapDetector(
 
         // The buffer cannot tell whether older events have come. The store's own search reports their loss.
         _completeTo = Math.Max(_completeTo, Math.Min(eventState.FetchedUntil, eventState.Floor));
+
+        // After a restart the buffer lacks the jobs that the store has compacted, although this node has had them.
+        _completeTo = Math.Max(_completeTo, Math.Min(eventState.CompactedUntil + 1, clock));
         while (_completeTo < clock && eventState.Buffer.Holds(_completeTo))
         {
             _completeTo++;

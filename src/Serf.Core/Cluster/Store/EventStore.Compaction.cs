@@ -14,7 +14,7 @@ internal sealed partial class EventStore
     private const int CompactedChunkCountMax = 4096;
 
     /// <summary>No later event has been compacted. 0 if none has.</summary>
-    private ulong CompactedUntil
+    public ulong CompactedUntil
     {
         get
         {
