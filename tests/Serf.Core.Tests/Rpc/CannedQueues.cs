@@ -49,6 +49,8 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
 
     public List<QueueSummary> Summarize(Instant now) => Queues;
 
+    public List<JobInfo> WithWaits(List<JobInfo> jobs, Instant now) => jobs;
+
     public QueueSummary? Summarize(ByteString name, Instant now) => Queues.Find(queue => queue.Name == name);
 
     public int CountOpen(ByteString name) => 0;

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
@@ -55,6 +56,9 @@ internal interface IJobQueues
     /// <param name="name">Empty for all queues.</param>
     /// <param name="phase">Null for all.</param>
     List<JobInfo> List(ByteString name, JobPhase? phase, int countMax);
+
+    /// <summary>Adds <see cref="JobInfo.WaitsFor"/>, which costs too much for each look at a job.</summary>
+    List<JobInfo> WithWaits(List<JobInfo> jobs, Instant now);
 
     /// <summary>The IDs of all waiting jobs that <see cref="List"/> knows; much cheaper for a long queue.</summary>
     List<EventId> ListWaiting(ByteString name);
@@ -123,6 +127,12 @@ internal sealed record QueueSummary(
 
     /// <summary>Why not even a free worker runs the oldest waiting job; or empty.</summary>
     public string WaitReason { get; init; } = "";
+
+    /// <summary>The waiting jobs that have failed or crashed, and will run again.</summary>
+    public int RetryingCount { get; init; }
+
+    /// <summary>The <see cref="JobInfo.WaitsFor"/> of the oldest waiting job, or else of a running one.</summary>
+    public string WaitsFor { get; init; } = "";
 }
 
 /// <summary>A node that runs jobs of a queue.</summary>
@@ -130,7 +140,14 @@ internal sealed record QueueSummary(
 /// <param name="IsBackingOff">Several jobs in a row have failed there, and it pauses between jobs.</param>
 /// <param name="IsSilent">It backs off because a client that runs its jobs does not answer.</param>
 internal sealed record WorkerSummary(
-    ByteString Node, int RunningCount, bool IsDraining, bool IsBackingOff, bool IsSilent = false);
+    ByteString Node, int RunningCount, bool IsDraining, bool IsBackingOff, bool IsSilent = false)
+{
+    /// <inheritdoc cref="WorkerEntry.Trouble"/>
+    public HandlerTrouble Trouble { get; init; }
+
+    /// <inheritdoc cref="WorkerEntry.Failure"/>
+    public ByteString Failure { get; init; }
+}
 
 /// <summary>A job that has not ended.</summary>
 /// <param name="SentAt">Milliseconds since 1970.</param>
@@ -146,6 +163,9 @@ internal sealed record JobInfo(
 
     /// <summary>Until when an event without a handler waits, in milliseconds since 1970; 0 for a job.</summary>
     public long KeptUntil { get; init; }
+
+    /// <summary>The words after "waits for", see <see cref="JobWaits"/>; or empty.</summary>
+    public string WaitsFor { get; init; } = "";
 
     /// <summary>The runs that have begun.</summary>
     public int AttemptCount => State.RunCount + (State.Phase == JobPhase.Running ? 1 : 0);

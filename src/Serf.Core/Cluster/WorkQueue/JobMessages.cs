@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
@@ -110,11 +111,21 @@ internal enum HelloTraits
 
     /// <summary>The hello has <see cref="JobHello.Signers"/>.</summary>
     HasSigners = 8192,
+
+    /// <summary>Each worker's entry has its <see cref="WorkerEntry.Trouble"/> and its failure.</summary>
+    HasTroubles = 16384,
 }
 
 /// <summary>A queue for which a node has a <c>one:</c> handler.</summary>
 /// <param name="IsSilent">It backs off because a client that runs its jobs does not answer.</param>
-internal readonly record struct WorkerEntry(QueueEntry Queue, bool IsBackingOff, bool IsSilent = false);
+internal readonly record struct WorkerEntry(QueueEntry Queue, bool IsBackingOff, bool IsSilent = false)
+{
+    /// <summary>The worst one among the node's handlers for the queue. Only to release 1.24 and later.</summary>
+    public HandlerTrouble Trouble { get; init; }
+
+    /// <summary>Why the handler is <see cref="HandlerTrouble.Restarting"/>; otherwise empty.</summary>
+    public ByteString Failure { get; init; }
+}
 
 /// <summary>Tells a member about this node's handlers, and whether their tables differ.</summary>
 /// <param name="Session">Differs after each start of the agent.</param>
@@ -215,7 +226,17 @@ internal sealed record JobHello(
             }
             else
             {
-                hello.Queues.Add(new WorkerEntry(queue, IsBackingOff: role != 0, IsSilent: role == SilentWorker));
+                WorkerEntry worker = new(queue, IsBackingOff: role != 0, IsSilent: role == SilentWorker);
+                if (hello.Has(HelloTraits.HasTroubles))
+                {
+                    worker = worker with
+                    {
+                        Trouble = (HandlerTrouble)parts.Number((ulong)HandlerTrouble.Restarting),
+                        Failure = JobState.Shorten(parts.Text()),
+                    };
+                }
+
+                hello.Queues.Add(worker);
             }
         }
 
@@ -249,6 +270,11 @@ internal sealed record JobHello(
             worker.Queue.Write(output);
             byte role = worker.IsBackingOff ? (byte)1 : (byte)0;
             output.WriteByte(worker.IsSilent ? SilentWorker : role);
+            if (Has(HelloTraits.HasTroubles))
+            {
+                output.WriteByte((byte)worker.Trouble);
+                Varint.WriteText(worker.Failure.Span, output);
+            }
         }
 
         foreach (QueueEntry queue in Changed)

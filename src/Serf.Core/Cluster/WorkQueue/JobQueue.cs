@@ -60,6 +60,9 @@ internal sealed class JobQueue(ByteString name)
     /// <summary>The open jobs whose phase is <see cref="JobPhase.Running"/>.</summary>
     public JobSet Running { get; } = [];
 
+    /// <summary>The open jobs with <see cref="JobState.AwaitsRetry"/>.</summary>
+    public int RetryingCount { get; set; }
+
     /// <summary>The sum of <see cref="Job.Size"/>.</summary>
     public long Size { get; set; }
 

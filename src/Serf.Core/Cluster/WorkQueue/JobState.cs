@@ -78,6 +78,9 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
     /// <summary>The last requested retry; the default for none.</summary>
     public RetryRequest Retry { get; init; }
 
+    /// <summary>The job waits because a run has failed or crashed.</summary>
+    internal bool AwaitsRetry => Phase == JobPhase.Waiting && (FailureCount > 0 || CrashCount > 0);
+
     /// <summary>The job has asked its agent to leave, and goes on running. See <see cref="LeavingJobs"/>.</summary>
     internal bool IsLeaving => Phase == JobPhase.Running && Reason == LeavingReason;
 

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
 
@@ -58,6 +59,7 @@ internal sealed partial class JobTable
         }
 
         Invariant.Holds(runningCount == queue.Running.Count, "only running jobs are listed as running");
+        Invariant.Holds(queue.RetryingCount == queue.Open.Count(static job => job.State.AwaitsRetry));
         Invariant.Holds(queue.Size == totals.Size - sizeBefore, "the size of a queue is that of its jobs");
     }
 

@@ -301,6 +301,11 @@ internal sealed partial class JobTable(long room)
         {
             Place(queue.Running, job, isAdded);
         }
+
+        if (job.State.AwaitsRetry)
+        {
+            queue.RetryingCount += isAdded ? 1 : -1;
+        }
     }
 
     private static void Place(JobSet set, Job job, bool isAdded)

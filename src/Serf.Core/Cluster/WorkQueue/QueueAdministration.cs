@@ -141,6 +141,26 @@ internal sealed class QueueAdministration(
         }
     }
 
+    public List<JobInfo> WithWaits(List<JobInfo> jobs, Instant now)
+    {
+        Dictionary<JobQueue, JobWaits> byQueue = [];
+        return jobs.ConvertAll(info =>
+        {
+            if (table.Find(info.Id) is not { } job)
+            {
+                return info;
+            }
+
+            if (!byQueue.TryGetValue(job.Queue, out JobWaits? waits))
+            {
+                waits = WaitsOf(job.Queue, WorkersOf(job.Queue, now), now);
+                byQueue.Add(job.Queue, waits);
+            }
+
+            return info with { WaitsFor = WaitOf(job, waits) };
+        });
+    }
+
     public List<EventId> ListWaiting(ByteString name)
     {
         if (table.Find(name) is not { } queue)
@@ -404,6 +424,7 @@ internal sealed class QueueAdministration(
     {
         int runningCount = queue.Running.Count(job => peers.PhaseOf(job) == JobPhase.Running);
         Job? oldest = queue.Open.FirstOrDefault(job => peers.PhaseOf(job) == JobPhase.Waiting);
+        List<WorkerSummary> workers = WorkersOf(queue, now);
         return new QueueSummary(
             queue.Name,
             IsQueue(queue.Name),
@@ -413,11 +434,24 @@ internal sealed class QueueAdministration(
             OldestAtOf(queue),
             queue.Rate.Total,
             queue.Rate.InLastMinute(now),
-            WorkersOf(queue, now))
+            workers)
         {
             WaitReason = oldest is null ? "" : obstacles.OfWaiting(oldest) ?? "",
+            RetryingCount = queue.RetryingCount,
+            WaitsFor = (oldest ?? queue.Open.Min) is { } first ? WaitOf(first, WaitsOf(queue, workers, now)) : "",
         };
     }
+
+    private JobWaits WaitsOf(JobQueue queue, List<WorkerSummary> workers, Instant now) =>
+        new(queue, workers, peers, attempts.Unsigned, Node.WallTime, now);
+
+    // Waiting does not end an obstacle.
+    private string WaitOf(Job job, JobWaits waits) => peers.PhaseOf(job) switch
+    {
+        JobPhase.Running => waits.OfRunning(job),
+        JobPhase.Waiting when obstacles.OfWaiting(job) is null => waits.OfWaiting(job),
+        _ => "",
+    };
 
     private long OldestAtOf(JobQueue queue)
     {
@@ -447,7 +481,11 @@ internal sealed class QueueAdministration(
                     queue.Running.Count(job => job.State.Node == peer.Hash),
                     hello.Has(HelloTraits.Draining | HelloTraits.Stopping),
                     entry.IsBackingOff,
-                    entry.IsSilent));
+                    entry.IsSilent)
+                {
+                    Trouble = entry.Trouble,
+                    Failure = entry.Failure,
+                });
             }
         }
 

@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Wire.Codec;
@@ -130,12 +131,16 @@ internal record struct RpcQueue(QueueSummary Summary) : IRecord
             Name = fields.Text(0, "Name"u8, queue.Name),
             OldestAt = fields.Number(5, "OldestAt"u8, queue.OldestAt),
             OverflowCount = fields.Number(9, "Overflow"u8, queue.OverflowCount),
+            RetryingCount = fields.Includes(queue.RetryingCount != 0)
+                ? fields.Number(11, "Retrying"u8, queue.RetryingCount)
+                : 0,
             RunningCount = fields.Number(3, "Running"u8, queue.RunningCount),
             SucceededCount = fields.Number(6, "Succeeded"u8, queue.SucceededCount),
             WaitReason = fields.Includes(queue.WaitReason.Length > 0)
                 ? fields.Text(10, "WaitReason"u8, queue.WaitReason)
                 : "",
             WaitingCount = fields.Number(2, "Waiting"u8, queue.WaitingCount),
+            WaitsFor = fields.Includes(queue.WaitsFor.Length > 0) ? fields.Text(12, "WaitsFor"u8, queue.WaitsFor) : "",
             Workers = fields.Records(8, "Workers"u8, workers)
                 .Select(static worker => worker.Summary).ToList(),
         };
@@ -154,6 +159,10 @@ internal record struct RpcWorker(WorkerSummary Summary) : IRecord
         {
             IsBackingOff = fields.Flag(3, "BackingOff"u8, worker.IsBackingOff),
             IsDraining = fields.Flag(2, "Draining"u8, worker.IsDraining),
+            Failure = fields.Includes(!worker.Failure.IsEmpty) ? fields.Text(6, "Failure"u8, worker.Failure) : default,
+            Trouble = fields.Includes(worker.Trouble != HandlerTrouble.None)
+                ? HandlerTroubles.Parse(fields.Text(5, "Handler"u8, worker.Trouble.Label()))
+                : HandlerTrouble.None,
             Node = fields.Text(0, "Node"u8, worker.Node),
             RunningCount = fields.Number(1, "Running"u8, worker.RunningCount),
             IsSilent = fields.Flag(4, "Silent"u8, worker.IsSilent, isOptional: true),
@@ -181,15 +190,17 @@ internal record struct JobList(IReadOnlyList<RpcJob> Jobs, bool HasMore, string 
 /// <summary>A <see cref="JobInfo"/> or a <see cref="JobEnd"/>.</summary>
 /// <param name="Since">When the state began, in milliseconds since 1970; 0 for a new job.</param>
 /// <param name="KeptUntil">See <see cref="JobInfo.KeptUntil"/>.</param>
+/// <param name="WaitsFor">See <see cref="JobInfo.WaitsFor"/>; null for none.</param>
 internal record struct RpcJob(
     string Id, string State, string Node, long Since, ByteString Name = default, long SentAt = 0,
-    int AttemptCount = 0, ByteString Reason = default, byte[]? Payload = null, long KeptUntil = 0) : IRecord
+    int AttemptCount = 0, ByteString Reason = default, byte[]? Payload = null, long KeptUntil = 0,
+    string? WaitsFor = null) : IRecord
 {
     private readonly EventId ParsedId => EventId.TryParse(Id, out EventId id) ? id : default;
 
     public static RpcJob Of(JobInfo job) => new(
         job.Id.ToString(), job.Phase.Label(), job.Node, job.State.At, job.Event.Name, job.SentAt,
-        job.AttemptCount, job.State.Reason, job.Event.Payload, job.KeptUntil);
+        job.AttemptCount, job.State.Reason, job.Event.Payload, job.KeptUntil, job.WaitsFor);
 
     public static RpcJob Of(JobEnd end) => new(end.Id.ToString(), end.State, end.Node, end.At);
 
@@ -212,6 +223,7 @@ internal record struct RpcJob(
         JobState.New with { At = Since, Reason = Reason, RunCount = ushort.CreateSaturating(AttemptCount) })
     {
         KeptUntil = KeptUntil,
+        WaitsFor = WaitsFor ?? "",
     };
 
     public readonly JobEnd ToEnd() => new(ParsedId, State, Node, Since);
@@ -228,5 +240,6 @@ internal record struct RpcJob(
         SentAt = fields.Number(5, "SentAt"u8, SentAt);
         Since = fields.Number(3, "Since"u8, Since);
         State = fields.Text(1, "State"u8, State);
+        WaitsFor = fields.Includes(WaitsFor is { Length: > 0 }) ? fields.Text(10, "WaitsFor"u8, WaitsFor ?? "") : null;
     }
 }

@@ -41,6 +41,7 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
     public Refusal? FindJob(string text, out JobInfo? job, out JobEnd? end)
     {
         Refusal? invalid = Parse(text, out EventId id, out job);
+        job = job is null ? null : Jobs.WithWaits([job], agent.Clock)[0];
         end = invalid is null && job is null && Jobs.FindEnd(id) is { } last ? JobEnd.Of(last, agent.Members()) : null;
         return invalid ?? (job is null && end is null ? Refuse($"there is no job {id}", isKnown: false) : null);
     }

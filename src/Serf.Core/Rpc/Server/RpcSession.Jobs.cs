@@ -42,7 +42,7 @@ internal sealed partial class RpcSession
         }
 
         int limit = request.Limit is > 0 and < Limits.RpcJobCountMax ? request.Limit : Limits.RpcJobCountMax;
-        List<JobInfo> found = _agent.Jobs.List(request.Name, phase, limit + 1);
+        List<JobInfo> found = _agent.Jobs.WithWaits(_agent.Jobs.List(request.Name, phase, limit + 1), _now);
         List<RpcJob> jobs = [];
         for (int size = 0; jobs.Count < Math.Min(found.Count, limit) && size < JobsSizeMax;)
         {

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Text.Unicode;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
@@ -75,16 +76,20 @@ internal static class QueueJson
                 .Number("running"u8, worker.RunningCount)
                 .Key("draining"u8).Bool(worker.IsDraining)
                 .Key("backing_off"u8).Bool(worker.IsBackingOff)
-                .Key("silent"u8).Bool(worker.IsSilent)
-                .EndObject();
+                .Key("silent"u8).Bool(worker.IsSilent);
+            OptionalText(json, "handler"u8, worker.Trouble.Label());
+            OptionalText(json, "failure"u8, $"{worker.Failure}");
+            json.EndObject();
         }
 
         json.EndArray();
-        if (queue.WaitReason.Length > 0)
+        if (queue.RetryingCount > 0)
         {
-            json.Text("wait_reason"u8, queue.WaitReason);
+            json.Number("retrying"u8, queue.RetryingCount);
         }
 
+        OptionalText(json, "wait_reason"u8, queue.WaitReason);
+        OptionalText(json, "waits_for"u8, queue.WaitsFor);
         return json.EndObject();
     }
 
@@ -101,6 +106,7 @@ internal static class QueueJson
             .Text("time"u8, TimeText(job.SentAt))
             .Text("since"u8, TimeText(job.State.At))
             .Text("reason"u8, job.State.Reason.Span);
+        OptionalText(json, "waits_for"u8, job.WaitsFor);
         _ = job.KeptUntil != 0 ? json.Text("kept_until"u8, TimeText(job.KeptUntil)) : json;
         _ = Utf8.IsValid(payload)
             ? json.Text("payload"u8, payload)
@@ -115,6 +121,14 @@ internal static class QueueJson
         .Text("node"u8, end.Node)
         .Text("since"u8, TimeText(end.At))
         .EndObject();
+
+    private static void OptionalText(JsonWriter json, ReadOnlySpan<byte> key, string text)
+    {
+        if (text.Length > 0)
+        {
+            json.Text(key, text);
+        }
+    }
 
     private static string? TimeText(long milliseconds) =>
         milliseconds == 0 ? null : Timestamps.Text(milliseconds);

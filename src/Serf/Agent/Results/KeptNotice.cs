@@ -21,6 +21,8 @@ internal static class KeptNotice
                 + $"for it. To drop it: {cancel}",
             { Phase: not JobPhase.Failed } when pause.Length > 0 =>
                 $"The job stays in its queue until it has run. This node is paused {pause}",
+            { WaitsFor.Length: > 0 } =>
+                $"The job stays in its queue until it has run. It waits for {job.WaitsFor}. To drop it: {cancel}",
             { Phase: not JobPhase.Failed } => $"The job stays in its queue until it has run. To drop it: {cancel}",
             _ when verdict == OutcomeVerdict.JobWithoutResult && pause.Length > 0 => $"This node is paused {pause}",
             null when reliesOnOtherStores && verdict is OutcomeVerdict.NoHandler or OutcomeVerdict.NoRun =>

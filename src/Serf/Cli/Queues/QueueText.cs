@@ -1,8 +1,10 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Agent.Json;
 using Serf.Cli.Formatting;
 using Serf.Cli.Top;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
@@ -39,7 +41,7 @@ internal static class QueueText
     public static string[] Row(RpcJob job, long now) =>
     [
         job.Id, job.Name.ToString(), job.State, $"{job.AttemptCount}", OrDash(job.Node),
-        TopLayout.Age(job.SentAt, now), OrDash(job.Reason.ToString()),
+        TopLayout.Age(job.SentAt, now), OrDash(ReasonOf(job)),
         OrDash(ScreenText.Cut(VisibleText.Of(ByteText.FromBytes(job.Payload ?? [])), PayloadWidthMax)),
     ];
 
@@ -51,6 +53,7 @@ internal static class QueueText
             ["ID:", job.Id],
             ["Queue:", job.Name.ToString()],
             ["State:", job.State + (job.Since == 0 ? "" : $", since {Time(job.Since, now)}")],
+            ["Waits for:", job.WaitsFor ?? ""],
             ["Attempts:", RpcJob.PhaseOf(job.State) is null ? "" : $"{job.AttemptCount}"],
             ["Node:", job.Node],
             ["Sent:", job.SentAt == 0 ? "" : Time(job.SentAt, now)],
@@ -61,6 +64,30 @@ internal static class QueueText
         return OutputFormat.Columns(rows.FindAll(static row => row[1].Length > 0));
     }
 
+    /// <summary>Sentences about what holds a queue up, for which its row has no room.</summary>
+    public static List<string> Notes(QueueSummary queue)
+    {
+        List<string> notes = [];
+        if (queue.WaitReason.Length > 0)
+        {
+            notes.Add($"the oldest job of '{queue.Name}' waits because {queue.WaitReason}; -list shows each job");
+        }
+
+        if (queue.WaitsFor.Length > 0)
+        {
+            notes.Add($"the oldest job of '{queue.Name}' waits for {queue.WaitsFor}");
+        }
+
+        // Healthy workers may take all jobs, so that none waits for the broken one.
+        if (queue.Workers.Find(static one => one.Trouble == HandlerTrouble.Restarting) is { } worker
+            && !queue.WaitsFor.Contains($"{worker.Failure}", StringComparison.Ordinal))
+        {
+            notes.Add($"the handler of '{queue.Name}' restarts on {worker.Node}: {worker.Failure}");
+        }
+
+        return notes;
+    }
+
     /// <summary>Why this node takes no jobs; empty if it does.</summary>
     public static string NodeState(QueueList list) =>
         list is { IsDraining: true, HeldCount: 0 } ? "This node is draining, and is idle"
@@ -69,6 +96,18 @@ internal static class QueueText
         : "";
 
     public static string Count(int jobCount) => jobCount == 1 ? "1 job" : $"{jobCount} jobs";
+
+    private static string ReasonOf(RpcJob job)
+    {
+        string reason = job.Reason.ToString();
+        if (job.WaitsFor is not { Length: > 0 } awaited)
+        {
+            return reason;
+        }
+
+        bool isTold = awaited.Contains(reason, StringComparison.Ordinal);
+        return isTold ? $"waits for {awaited}" : $"waits for {awaited}; before: {reason}";
+    }
 
     private static string Workers(QueueSummary queue)
     {
@@ -81,6 +120,8 @@ internal static class QueueText
         Record("draining", queue.Workers.FindAll(static worker => worker.IsDraining));
         Record("backing off", queue.Workers.FindAll(static worker => worker.IsBackingOff && !worker.IsSilent));
         Record("application does not answer", queue.Workers.FindAll(static worker => worker.IsSilent));
+        Record("handler restarts", queue.Workers.FindAll(static one => one.Trouble == HandlerTrouble.Restarting));
+        Record("no answer yet", queue.Workers.FindAll(static one => one.Trouble == HandlerTrouble.Unanswered));
         return $"{queue.Workers.Count}{(notes.Count > 0 ? $" ({string.Join("; ", notes)})" : "")}";
 
         void Record(string state, List<WorkerSummary> workers) => notes.AddRange(

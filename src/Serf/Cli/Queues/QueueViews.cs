@@ -65,10 +65,9 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
             Hint.Write(context, "there are no queues; a one: handler or 'serf queue -create NAME' makes one");
         }
 
-        foreach (QueueSummary queue in queues.FindAll(static queue => queue.WaitReason.Length > 0))
+        foreach (string note in queues.SelectMany(QueueText.Notes))
         {
-            string reason = VisibleText.Of($"the oldest job of '{queue.Name}' waits because {queue.WaitReason}");
-            Hint.Write(context, reason + "; -list shows each job");
+            Hint.Write(context, VisibleText.Of(note));
         }
 
         if (list.Unhandled is { Count: > 0 } unhandled)

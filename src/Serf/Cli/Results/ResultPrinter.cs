@@ -106,6 +106,14 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             Style.PrintTotal(context, total, isJson);
         }
 
+
+        // The usual error would blame a lack of free nodes, perhaps beside an idle one.
+        if (isOver && Verdict == OutcomeVerdict.JobQueued && WaitingJobNotices.NamesWait(client, request.Id))
+        {
+            context.Error.Write("Error: the item is still waiting\n");
+            return Output?.Conclude(1) ?? 1;
+        }
+
         int status = isOver ? ExpectFlag.Conclude(context, _outcome, name) : 1;
         return Output?.Conclude(status) ?? status;
     }

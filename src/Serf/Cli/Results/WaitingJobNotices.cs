@@ -11,6 +11,20 @@ namespace Serf.Cli.Results;
 /// <summary>Prints the <see cref="KeptNotice"/> for each event of a command that has failed.</summary>
 internal static class WaitingJobNotices
 {
+    /// <summary>The job's notice will name something other than a free worker that it waits for.</summary>
+    public static bool NamesWait(RpcClient client, string id)
+    {
+        try
+        {
+            return client.Jobs(new JobsRequest { Id = id }).Jobs is [{ WaitsFor.Length: > 0 }];
+        }
+        catch (RpcClientException)
+        {
+            // A release before 1.18 does not say.
+            return false;
+        }
+    }
+
     public static void Report(CliContext context, RpcClient client, List<string> ids, OutcomeVerdict verdict)
     {
         try

@@ -42,7 +42,7 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
             return error;
         }
 
-        List<JobInfo> jobs = Jobs.List(request.Name, phase, limit + 1);
+        List<JobInfo> jobs = Jobs.WithWaits(Jobs.List(request.Name, phase, limit + 1), request.Now);
         JsonWriter json = BeginList(request).Key("jobs"u8).BeginArray();
         jobs[..Math.Min(jobs.Count, limit)].ForEach(job => QueueJson.Job(json, job));
         bool hasMore = jobs.Count > limit || Queues(request).HasUnlisted(request.Name, phase, jobs.Count);

@@ -10,6 +10,7 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Rpc.Server;
@@ -260,9 +261,13 @@ internal sealed class RunFeed(
         return RunJson.Line(node, _outcome, expectation is null && isFailure ? Kept(verdict) : null);
     }
 
-    private string? Kept(OutcomeVerdict verdict) => KeptNotice.Of(
-        verdict, agent.Jobs.Find(_id), agent.Jobs.ReliesOnOtherStores, agent.Jobs.PauseOf(agent.Clock),
-        $"POST /v1/jobs/{_id}/cancel");
+    private string? Kept(OutcomeVerdict verdict)
+    {
+        JobInfo? job = agent.Jobs.Find(_id) is { } found ? agent.Jobs.WithWaits([found], agent.Clock)[0] : null;
+        return KeptNotice.Of(
+            verdict, job, agent.Jobs.ReliesOnOtherStores, agent.Jobs.PauseOf(agent.Clock),
+            $"POST /v1/jobs/{_id}/cancel");
+    }
 
     private void Send(string line, string? endedNode = null)
     {
