@@ -289,10 +289,15 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             return;
         }
 
-        if (report.State is RunState.Queued or RunState.Elsewhere)
+        if (report.State == RunState.Queued)
         {
-            string state = report.State == RunState.Queued ? "the job is waiting" : "has not run the job";
-            context.Output.Write(VisibleText.Of($"{node}: {state}") + "\n");
+            context.Output.Write(VisibleText.Of($"{node}: the job is waiting") + "\n");
+        }
+
+        // The node may have failed the job all the same: it may be down, or may no longer have its results.
+        if (report is { State: RunState.Elsewhere, Results.Count: 0 })
+        {
+            context.Output.Write(VisibleText.Of($"{node}: no run of the job is known") + "\n");
         }
 
         if (context.IsTerminal)
