@@ -24,10 +24,10 @@ internal sealed class WatchedWorkQueue(SimAgent agent) : IWorkQueue
         Queue.Finish(lease, outcome, isOver, now);
     }
 
-    public void Release(JobLease lease, Instant now)
+    public void Release(JobLease lease, Instant now, string? reason)
     {
         agent.Machine.Cluster.Tell(observer => observer.OnJobReturned(agent, lease));
-        Queue.Release(lease, now);
+        Queue.Release(lease, now, reason);
     }
 
     public void Flush(Action onSent) => Queue.Flush(onSent);

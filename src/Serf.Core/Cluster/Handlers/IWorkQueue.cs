@@ -25,7 +25,8 @@ internal interface IWorkQueue
     void Flush(Action onSent);
 
     /// <summary>The job goes back to all workers. That does not count as an attempt.</summary>
-    void Release(JobLease lease, Instant now);
+    /// <param name="reason">Why the handler could not start; null to keep the job's reason.</param>
+    void Release(JobLease lease, Instant now, string? reason = null);
 
     /// <summary>The handler is gone. It still releases the jobs that it is given.</summary>
     void Remove(IJobHandler handler, Instant now);

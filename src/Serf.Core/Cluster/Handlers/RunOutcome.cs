@@ -42,6 +42,11 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
     /// <summary>The node has decided not to start the program.</summary>
     public static RunOutcome Refused(string reason) => new(FailureText.Refusal(reason));
 
+    /// <summary>No program has received the event, because none could start.</summary>
+    /// <param name="reason">The <see cref="Reason"/>.</param>
+    public static RunOutcome NotStarted(string failure, string reason) =>
+        new(failure, IsAttempt: false) { Reason = reason };
+
     /// <summary>The failure reason for a run that timed out.</summary>
     public static string LimitText(long milliseconds) =>
         $"not finished within {GoDuration.ToText(TimeSpan.FromMilliseconds(milliseconds))}";
@@ -84,6 +89,24 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
 
     /// <summary>The end of the output; null for none.</summary>
     public byte[]? Output { get; init; }
+
+    /// <summary>Replaces the usual <see cref="Summary"/>. A job keeps it even if the run was no attempt.</summary>
+    public string? Reason { get; init; }
+
+    /// <summary>The failure, and the line of the output that names its cause.</summary>
+    public string Summary
+    {
+        get
+        {
+            if (Reason is not null)
+            {
+                return Reason;
+            }
+
+            string line = CauseLine.Of(ByteText.FromBytes(Output ?? []));
+            return line.Length == 0 ? Failure ?? "" : $"{Failure}: {line}";
+        }
+    }
 
     /// <summary>The handler has said that the event is bad. The failure is final, and no fault of this node.</summary>
     public RunOutcome AsFatal() => this with { IsFatal = true, IsFinal = true };

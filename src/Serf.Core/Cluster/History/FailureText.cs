@@ -41,6 +41,9 @@ internal static class FailureText
     /// <summary>The reason for a refusal of the kind <see cref="FailureKind.RefusedForOlderRollout"/>.</summary>
     public const string OlderRolloutRuns = "the command of an older rollout still runs";
 
+    /// <summary>The beginning of the reason of a job that a handler has given back, because it cannot start.</summary>
+    public const string CannotStart = "cannot start";
+
     public const string Unchecked = "not checked yet";
 
     private const string RefusalPrefix = "refused: ";

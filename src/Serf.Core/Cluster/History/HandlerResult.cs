@@ -29,12 +29,12 @@ internal sealed record HandlerResult(
     /// <summary>A stop of the agent or the machine has ended the run. A crash leaves no duration.</summary>
     public bool IsCutOff => FailureText.IsCutOff(Kind, Duration);
 
-    /// <summary>The end of the last line of the output that is not empty.</summary>
+    /// <summary>The end of the last line of the output that is not empty and no part of a stack trace.</summary>
     public string LastLine
     {
         get
         {
-            ReadOnlySpan<byte> text = Output.AsSpan().TrimEnd(" \t\r\n"u8);
+            ReadOnlySpan<byte> text = StackTraces.Trim(Output).TrimEnd(" \t\r\n"u8);
             ReadOnlySpan<byte> line = text[(text.LastIndexOf((byte)'\n') + 1)..];
             return ByteText.FromBytes(line[Math.Max(line.Length - LastLineSizeMax, 0)..]);
         }

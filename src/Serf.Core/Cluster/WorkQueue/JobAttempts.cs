@@ -128,7 +128,7 @@ internal sealed class JobAttempts(
     }
 
     /// <inheritdoc cref="IWorkQueue.Release"/>
-    public void Release(Job job, Instant now)
+    public void Release(Job job, Instant now, string? startFailure = null)
     {
         if (!TryEndLease(job))
         {
@@ -137,6 +137,11 @@ internal sealed class JobAttempts(
 
         // Otherwise the next run would seem to have called serf leave too.
         ByteString reason = job.State.OutlivesNode ? default : job.State.Reason;
+        if (startFailure is not null)
+        {
+            reason = JobState.Shorten(ByteText.ToBytes(startFailure));
+        }
+
         updater.Publish(job, job.State with { Phase = JobPhase.Waiting, At = Node.WallTime, Reason = reason }, now);
     }
 
@@ -266,7 +271,6 @@ internal sealed class JobAttempts(
         return (ushort)Math.Min(run.FailureCount + 1, JobState.LastAttemptFailureCount - 1);
     }
 
-    // The failure, and the last line of the output.
     private static ByteString ReasonOf(RunOutcome outcome, ByteString earlier)
     {
         // No program has run, so the earlier failure still says what is to be repaired.
@@ -275,10 +279,7 @@ internal sealed class JobAttempts(
             return JobState.Shorten(ByteText.ToBytes(FailureText.WithEarlier(outcome.Failure!, earlier.ToString())));
         }
 
-        ReadOnlySpan<byte> output = outcome.Output.AsSpan().TrimEnd("\r\n "u8);
-        ReadOnlySpan<byte> line = output[(output.LastIndexOf((byte)'\n') + 1)..];
-        byte[] failure = ByteText.ToBytes(outcome.Failure!);
-        return JobState.Shorten(line.IsEmpty ? failure : [.. failure, .. ": "u8, .. line]);
+        return JobState.Shorten(ByteText.ToBytes(outcome.Summary));
     }
 
     private uint[] WithSelf(uint[] failedOn)

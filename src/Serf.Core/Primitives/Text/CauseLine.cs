@@ -3,7 +3,7 @@ using System.Linq;
 
 namespace Serf.Primitives.Text;
 
-/// <summary>Chooses the line of a failed program's output that verdicts and alarms quote.</summary>
+/// <summary>Chooses the line of a failed program's output that verdicts, alarms and jobs quote.</summary>
 internal static class CauseLine
 {
     // PostgreSQL's clients print these below the message of an error.
@@ -12,7 +12,8 @@ internal static class CauseLine
     /// <returns>The last line that is more than a detail of the one above, or else the last line.</returns>
     public static string Of(string output)
     {
-        string[] lines = output.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        string[] lines = StackTraces.Trim(output)
+            .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         return Array.FindLast(lines, static line => !IsDetail(line)) ?? lines.LastOrDefault("");
     }
 

@@ -242,6 +242,7 @@ internal sealed partial class HandlerLoop
         Scheduler.Records.Flush();
         Table.Close();
         ReportUnhandled();
+        Errors.Finish();
     }
 
     private void EndWorkers()

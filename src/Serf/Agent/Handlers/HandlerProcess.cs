@@ -5,6 +5,7 @@ using System.Runtime.InteropServices;
 using Serf.Agent.Handlers.Output;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
 using Serf.Primitives;
@@ -97,7 +98,9 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
             ReportError(error);
             RecordDuration(Stopwatch.GetElapsedTime(_started));
             Release();
-            return new RunOutcome(error, IsAttempt: mistake is not null);
+            return mistake is null
+                ? RunOutcome.NotStarted(error, $"{FailureText.CannotStart}: {error}")
+                : new RunOutcome(error);
         }
 
         _exitDescriptor = watchByDescriptor ? Libc.PidfdOpen(_process) : -1;

@@ -60,6 +60,11 @@ internal static class RunJson
                 json.Text("output_base64"u8, Convert.ToBase64String(result.Output));
             }
 
+            if (!result.IsSuccess && result.LastLine is { Length: > 0 } line)
+            {
+                json.Text("last_line"u8, line);
+            }
+
             AddExitStatus(json, result.Failure, result.IsFetchOnly);
             json.EndObject();
         }

@@ -21,8 +21,11 @@ internal readonly unsafe struct CommandStart
     /// <summary>Becomes stdin.</summary>
     public required int Input { get; init; }
 
-    /// <summary>Becomes stdout, and stderr unless this is a worker.</summary>
+    /// <summary>Becomes stdout, and stderr unless <see cref="Errors"/> is set.</summary>
     public required int Output { get; init; }
+
+    /// <summary>Becomes stderr.</summary>
+    public int? Errors { get; init; }
 
     public bool LeadsGroup { get; init; }
 
@@ -144,7 +147,7 @@ internal readonly unsafe struct CommandStart
         fixed (byte* directory = BytesOf(Directory))
         {
             return Spawn.Start(
-                arguments, environment, Input, Output, errors: IsWorker ? -1 : Output, LeadsGroup, out process,
+                arguments, environment, Input, Output, Errors ?? Output, LeadsGroup, out process,
                 directory: directory);
         }
     }

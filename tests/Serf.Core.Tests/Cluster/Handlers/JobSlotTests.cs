@@ -73,7 +73,7 @@ public class JobSlotTests
 
         public void Want(IJobHandler handler, List<ByteString> names, int count, Instant now) => throw new NotSupportedException();
 
-        public void Release(JobLease lease, Instant now) => throw new NotSupportedException();
+        public void Release(JobLease lease, Instant now, string? reason) => throw new NotSupportedException();
 
         public void Remove(IJobHandler handler, Instant now) => throw new NotSupportedException();
 

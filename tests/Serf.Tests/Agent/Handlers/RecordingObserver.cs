@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Concurrent;
 using System.Collections.Generic;
 using System.Linq;
 using System.Threading;
@@ -46,6 +47,12 @@ internal sealed class RecordingObserver : IHandlerObserver, ILog
 
     /// <summary>Reads events for a handler, from a position on.</summary>
     public Action<StoredEventQueue, ulong>? Reading { get; set; }
+
+    /// <summary>How the runs for user events have ended.</summary>
+    public ConcurrentQueue<RunOutcome> Outcomes { get; } = new();
+
+    public void Ended(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver) =>
+        Outcomes.Enqueue(outcome);
 
     public void ReadStored(StoredEventQueue queue, ulong position) => Reading?.Invoke(queue, position);
 

@@ -52,6 +52,19 @@ public sealed class ResultPrinterTests
     }
 
     [Fact]
+    public void The_history_of_a_job_denies_no_run_and_quotes_the_message_of_an_exception()
+    {
+        using CliServer server = new();
+        byte[] output = [.. "Error: full\n    at save (w.js:1)\n"u8];
+        server.Reports.Add(("a", new(RunState.Elsewhere, [new("./w", 1, "exit status 1", TimeSpan.FromSeconds(1), 0, output, false)])));
+        server.Reports.Add(("b", new(RunState.Elsewhere, [])));
+
+        Assert.Equal(
+            "a: failed: exit status 1 after 1s (./w): Error: full\n    Error: full\n        at save (w.js:1)\nb: no run of the job is known\n",
+            CliRun.Of(server, "history", "-id=5-0000000000000006").Output);
+    }
+
+    [Fact]
     public void A_holder_of_the_output_that_the_agent_cannot_see_is_still_mentioned()
     {
         using CliServer server = new();

@@ -1,0 +1,86 @@
+using System;
+using System.Collections.Generic;
+using System.Threading;
+using Serf.Host;
+using Serf.Linux.Interop;
+using Serf.Primitives;
+
+namespace Serf.Agent.Handlers.Output;
+
+/// <summary>
+/// Copies the stderr of persistent handlers to that of the agent. A thread of its own writes, because a terminal or a
+/// log collector may stall. Handler thread only; only <see cref="Finish"/> blocks.
+/// </summary>
+internal sealed unsafe class ErrorRelay
+{
+    // At this backlog the handlers have to wait, as they would if they wrote themselves.
+    private const int FullSize = 256 * 1024;
+
+    // A program that has ended cannot wait. Beyond this backlog, its last output is dropped.
+    private const int SizeMax = 2 * 1024 * 1024;
+
+    // What a part takes in memory beside its bytes.
+    private const int PartOverhead = 64;
+
+    private readonly WorkerThread<byte[]> _thread;
+    private readonly Action _onRoom;
+    private int _size;
+
+    /// <param name="onRoom">Called on the writing thread when <see cref="IsFull"/> may have become false.</param>
+    public ErrorRelay(Action onRoom)
+    {
+        _onRoom = onRoom;
+        _thread = new("stderr", WriteAll) { IdleTimeout = TimeSpan.FromSeconds(10), StackSize = 256 * 1024 };
+    }
+
+    /// <summary>Where the bytes go. Set before the first of them.</summary>
+    public int Descriptor { get; set; } = DescriptorStream.StandardError;
+
+    /// <summary>Nothing more should be read from a program that runs.</summary>
+    public bool IsFull => Volatile.Read(ref _size) >= FullSize;
+
+    /// <returns>False if the bytes are dropped.</returns>
+    public bool TryAdd(byte[] part)
+    {
+        if (Volatile.Read(ref _size) >= SizeMax)
+        {
+            return false;
+        }
+
+        Interlocked.Add(ref _size, part.Length + PartOverhead);
+        _thread.Add(part);
+        return true;
+    }
+
+    /// <summary>Waits until all is written, for a limited time.</summary>
+    public void Finish() => _ = _thread.Flush(TimeSpan.FromMilliseconds(Limits.ConsoleFlushMillisecondsMax));
+
+    private Instant WriteAll(List<byte[]> parts)
+    {
+        int size = 0;
+        foreach (byte[] part in parts)
+        {
+            Write(part);
+            size += part.Length + PartOverhead;
+        }
+
+        int sizeBefore = Interlocked.Add(ref _size, -size) + size;
+        if (sizeBefore >= FullSize)
+        {
+            _onRoom();
+        }
+
+        return Instant.Never;
+    }
+
+    // Whoever shares the descriptor may have made it non-blocking. After any other error, nobody reads it.
+    private void Write(ReadOnlySpan<byte> bytes)
+    {
+        while (Libc.WriteAll(Descriptor, bytes, out long written) == Libc.ErrorTryAgain)
+        {
+            bytes = bytes[(int)written..];
+            PollEntry entry = new() { Descriptor = Descriptor, Events = Libc.PollOut };
+            _ = Libc.Poll(&entry, 1, -1);
+        }
+    }
+}
