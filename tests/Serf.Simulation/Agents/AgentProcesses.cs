@@ -57,7 +57,7 @@ internal sealed class AgentProcesses(SimAgent agent, HandlerScheduler scheduler)
             Machine.Processes.End(run.Process!);
             run.HasExited = true;
             run.OnExit?.Invoke();
-            agent.Handlers.Post(() => Complete(run, run.GivesBack ? RunOutcome.GivenBack : new RunOutcome(run.Failure)));
+            agent.Handlers.Post(() => Complete(run, OutcomeOf(run)));
         }
     }
 
@@ -91,6 +91,16 @@ internal sealed class AgentProcesses(SimAgent agent, HandlerScheduler scheduler)
             Machine.Processes.End(run.Process!);
             Complete(run, RunOutcome.Interrupted);
         }
+    }
+
+    private static RunOutcome OutcomeOf(SimRun run)
+    {
+        if (run.HasNotStarted)
+        {
+            return RunOutcome.NotStarted(run.Failure!, $"cannot start: {run.Failure}");
+        }
+
+        return run.GivesBack ? RunOutcome.GivenBack : new RunOutcome(run.Failure);
     }
 
     private void PlanOutput(SimRun run)

@@ -39,6 +39,9 @@ internal sealed class SimRun(SimAgent agent, Script script, HandlerInvocation in
     /// <summary>It ends without a verdict on its job.</summary>
     public bool GivesBack { get; set; }
 
+    /// <summary>A persistent handler ends with its <see cref="Failure"/> before it has read the job.</summary>
+    public bool HasNotStarted { get; set; }
+
     /// <summary>Runs at the process's exit.</summary>
     public Action? OnExit { get; set; }
 

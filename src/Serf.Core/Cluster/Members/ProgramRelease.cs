@@ -104,6 +104,9 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>It waits for the result of a job whose worker has left at the job's request.</summary>
     public bool AwaitsLeavingJobs => IsAtLeast(23);
 
+    /// <summary>Its alarms include those of queues.</summary>
+    public bool RaisesQueueAlarms => IsAtLeast(24);
+
     /// <summary>It takes the orders of <c>serf once -forget</c>.</summary>
     public bool ForgetsJobs => IsAtLeast(22);
 

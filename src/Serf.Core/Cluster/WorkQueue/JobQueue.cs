@@ -70,6 +70,10 @@ internal sealed class JobQueue(ByteString name)
 
     public WorkerBackoff Backoff { get; } = new();
 
+    public FailureStreak Streak { get; } = new();
+
+    public WorkerGrace Grace { get; } = new();
+
     public CompletionRate Rate => field ??= new();
 
     public QueueEntry Entry => new(Name, Epoch, HandledUntil);

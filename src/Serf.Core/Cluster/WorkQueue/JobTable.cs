@@ -266,6 +266,7 @@ internal sealed partial class JobTable(long room)
         Invariant.Holds(wasLinked, "only a job of the table leaves it");
         Count(job, isAdded: false, moves: true);
         _keys?.RemoveOpen(job);
+        job.Queue.Streak.Forget(job);
         if (job.Queue.Open.Count == 0)
         {
             job.Queue.Pages.Close();

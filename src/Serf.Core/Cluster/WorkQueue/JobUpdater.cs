@@ -101,9 +101,11 @@ internal sealed class JobUpdater(
         Job? job = table.End(completion);
         _awaitingCompletion.Remove(completion.Id, out JobQueue? queue);
         queue ??= job?.Queue;
-        if (completion.Outcome == JobOutcome.Ok)
+        if (completion.Outcome == JobOutcome.Ok && queue is not null)
         {
-            queue?.Rate.Add(now);
+            queue.Rate.Add(now);
+            queue.Streak.End();
+            queue.Grace.RecordWork(now);
         }
 
         // The operator has removed the jobs that were failing.
@@ -146,7 +148,10 @@ internal sealed class JobUpdater(
         // The history has the failure that a placeholder was made from.
         bool isRecorded =
             job.State.IsPlaceholder && job.State.FailureCompletion(job.Id) == state.FailureCompletion(job.Id);
+        JobState before = job.State;
         table.SetState(job, state);
+        job.Queue.Streak.Record(job, before, now);
+        job.Queue.Grace.RecordWork(now);
         job.NeedsClaim = true;
         if (state.Phase != JobPhase.Running)
         {

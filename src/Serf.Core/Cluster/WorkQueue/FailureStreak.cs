@@ -1,0 +1,110 @@
+using System;
+using System.Linq;
+using Serf.Cluster.History;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// The failures of a queue's open jobs on all workers, since the last success of which this node has heard
+/// (<c>docs/protocol/alarms.md#queues</c>). It follows the replicated states, so it needs no message and no timer.
+/// </summary>
+internal sealed class FailureStreak
+{
+    // Fewer failures in a row are occasional retries.
+    private const int FailureCountMin = 3;
+
+    // The delays between so many failures of one job add up to more than the duration below.
+    private const int SlowFailureCount = 5;
+
+    // Failures that are over sooner were a short outage, although the next success may be a long job away.
+    private static readonly TimeSpan _durationMin = TimeSpan.FromSeconds(10);
+
+    private static readonly ByteString _cannotStart = ByteString.FromText(FailureText.CannotStart);
+
+    private JobSet _jobs = [];
+    private long _failureCount;
+    private Instant _since;
+
+    /// <summary>
+    /// The jobs keep failing. That holds until one succeeds or the failing ones are gone, however long they wait for
+    /// their retries.
+    /// </summary>
+    public bool IsLasting { get; private set; }
+
+    /// <summary>The job whose state has changed last; null if none fails.</summary>
+    public Job? Last => _jobs.MaxBy(static job => job.State.At);
+
+    /// <summary>A job has a new state.</summary>
+    /// <param name="before">The state that this node has known until now.</param>
+    public void Record(Job job, JobState before, Instant now)
+    {
+        // Such a job has an alarm of its own.
+        if (job.State.Phase == JobPhase.Failed)
+        {
+            Forget(job);
+            return;
+        }
+
+        long count = FailuresBetween(before, job.State);
+        if (count <= 0)
+        {
+            return;
+        }
+
+        if (_jobs.Count == 0)
+        {
+            _since = now;
+        }
+
+        _jobs.Add(job);
+        _failureCount += count;
+
+        // A node that has just started or joined would otherwise be green until several more retries have failed.
+        if (count >= SlowFailureCount)
+        {
+            IsLasting = true;
+        }
+
+        // Among many long jobs, some fail before the first one succeeds. So each running job makes up for a failure.
+        if (_failureCount >= FailureCountMin + job.Queue.Running.Count && _since + _durationMin <= now)
+        {
+            IsLasting = true;
+        }
+    }
+
+    /// <summary>The job is no longer open.</summary>
+    public void Forget(Job job)
+    {
+        if (_jobs.Remove(job) && _jobs.Count == 0)
+        {
+            End();
+        }
+    }
+
+    /// <summary>A job has succeeded, or no failing one is left.</summary>
+    public void End()
+    {
+        // Otherwise each success would allocate.
+        if (_jobs.Count > 0)
+        {
+            _jobs = [];
+        }
+
+        _failureCount = 0;
+        IsLasting = false;
+    }
+
+    // Runs that an agent's end has interrupted do not count, or a restart of the workers would look like a fault.
+    private static long FailuresBetween(JobState before, JobState after)
+    {
+        // A handler that cannot start uses a turn, but no attempt.
+        if (after.Phase == JobPhase.Waiting && after.Reason.Span.StartsWith(_cannotStart.Span))
+        {
+            return Math.Max((long)after.Turn - before.Turn, 1);
+        }
+
+        // The count of failures alone jumps for a job that has called serf leave.
+        return Math.Min(after.FailureCount - before.FailureCount, after.RunCount - before.RunCount);
+    }
+}

@@ -1,0 +1,21 @@
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>What a node knows about a queue, for its alarms.</summary>
+internal sealed record QueueCondition(QueueSummary Summary)
+{
+    /// <summary>The last of the jobs that are given up; null if there is none, or if it is not known.</summary>
+    public JobFailure? LastFailed { get; init; }
+
+    /// <summary>The last failure; null unless the <see cref="FailureStreak"/> lasts.</summary>
+    public JobFailure? LastFailing { get; init; }
+
+    /// <summary>The <see cref="WorkerGrace"/> is over.</summary>
+    public bool IsWorkerOverdue { get; init; }
+
+    /// <inheritdoc cref="WorkerGrace.LastWorker"/>
+    public string LastWorker { get; init; } = "";
+}
+
+/// <summary>The last failure of a job.</summary>
+/// <param name="Node">Empty if its name is not known.</param>
+internal sealed record JobFailure(EventId Id, string Node, string Reason);

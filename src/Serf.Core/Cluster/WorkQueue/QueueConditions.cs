@@ -1,0 +1,81 @@
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>Tells the <see cref="QueueCondition"/> of each queue, and notes when workers go.</summary>
+/// <param name="self">The name of this node.</param>
+internal sealed class QueueConditions(ByteString self, QueuePeers peers, JobTable table, IJobQueues queues)
+{
+    /// <summary>Ordered by name. Events without a handler are no jobs yet, so their names are left out.</summary>
+    public List<QueueCondition> List(Instant now) =>
+        queues.Summarize(now).FindAll(static summary => summary.IsQueue).ConvertAll(summary => Describe(summary, now));
+
+    /// <summary>The table has been read from the journal.</summary>
+    public void OnStarted(Instant now)
+    {
+        foreach (JobQueue queue in table.Queues)
+        {
+            queue.Grace.RecordStart(now);
+            foreach (Job job in queue.Open)
+            {
+                queue.Streak.Record(job, JobState.New, now);
+            }
+        }
+    }
+
+    public void OnMemberGone(ByteString member, Instant now)
+    {
+        JobHello? last = peers.Find(EventOrigin.HashOf(member.Span))?.Hello;
+        RecordLosses(member, NamesIn(last), now);
+    }
+
+    /// <param name="last">The hello that the member's present one has replaced.</param>
+    public void OnHello(QueuePeer peer, JobHello? last, Instant now) =>
+        RecordLosses(peer.Member.Name, NamesIn(last).Except(NamesIn(peer.Hello), ByteString.Comparer), now);
+
+    /// <summary>This node is about to have <c>one:</c> handlers for only these names.</summary>
+    public void OnOwnQueues(List<ByteString> names, Instant now)
+    {
+        foreach (JobQueue queue in table.Queues.FindAll(one => one.HasOwnHandler && !names.Contains(one.Name)))
+        {
+            queue.Grace.RecordLoss(self, now);
+        }
+    }
+
+    private static IEnumerable<ByteString> NamesIn(JobHello? hello) =>
+        hello?.Queues.Select(static worker => worker.Queue.Name) ?? [];
+
+    private void RecordLosses(ByteString worker, IEnumerable<ByteString> names, Instant now)
+    {
+        foreach (ByteString name in names)
+        {
+            table.Find(name)?.Grace.RecordLoss(worker, now);
+        }
+    }
+
+    private QueueCondition Describe(QueueSummary summary, Instant now)
+    {
+        JobQueue queue = table.Find(summary.Name)!;
+        return new QueueCondition(summary)
+        {
+            LastFailed = FailureOf(queue.Failed.MaxBy(static job => job.State.At)),
+            LastFailing = queue.Streak.IsLasting ? FailureOf(queue.Streak.Last) : null,
+            IsWorkerOverdue = queue.Open.Min is { } oldest && queue.Grace.IsOver(oldest, now),
+            LastWorker = queue.Grace.LastWorker.ToString(),
+        };
+    }
+
+    private JobFailure? FailureOf(Job? job)
+    {
+        if (job is null)
+        {
+            return null;
+        }
+
+        // The node of a retry that still runs has not failed it.
+        uint node = job.State is { Phase: JobPhase.Running, FailedOn: [uint last, ..] } ? last : job.State.Node;
+        return new JobFailure(job.Id, peers.Find(node)?.Member.Name.ToString() ?? "", job.State.Reason.ToString());
+    }
+}

@@ -1,0 +1,37 @@
+using System;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// How long the jobs of a queue may wait without a worker before that is a fault, and not a restart
+/// (<c>docs/protocol/alarms.md#queues</c>).
+/// </summary>
+internal sealed class WorkerGrace
+{
+    // For a drained worker to be restarted or resumed, and for a worker that starts on demand.
+    private static readonly TimeSpan _idleTime = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan _restartTime = TimeSpan.FromMinutes(1);
+
+    private Instant _until = Instant.LongAgo;
+
+    /// <summary>The node that was the last to stop being a worker; empty if this agent has seen none.</summary>
+    public ByteString LastWorker { get; private set; }
+
+    /// <summary>A job has succeeded, or has a new state.</summary>
+    public void RecordWork(Instant now) => _until = Instant.Max(_until, now + _idleTime);
+
+    /// <summary>A worker has gone, or has removed its handler.</summary>
+    public void RecordLoss(ByteString worker, Instant now)
+    {
+        LastWorker = worker;
+        _until = now + _restartTime;
+    }
+
+    /// <summary>This agent starts, perhaps together with the workers, and knows none of them yet.</summary>
+    public void RecordStart(Instant now) => _until = now + _restartTime;
+
+    /// <param name="oldest">The oldest open job.</param>
+    public bool IsOver(Job oldest, Instant now) => _until <= now && oldest.AddedAt + _idleTime <= now;
+}
