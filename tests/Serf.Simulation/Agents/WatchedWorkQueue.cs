@@ -32,6 +32,9 @@ internal sealed class WatchedWorkQueue(SimAgent agent) : IWorkQueue
 
     public void Flush(Action onSent) => Queue.Flush(onSent);
 
+    public void SetTrouble(IJobHandler handler, HandlerTrouble trouble, string failure, Instant now) =>
+        Queue.SetTrouble(WatchOf(handler), trouble, failure, now);
+
     public void Remove(IJobHandler handler, Instant now) => Queue.Remove(WatchOf(handler), now);
 
     public void Inherit(List<ByteString> names, ulong first, Predicate<ulong> isOpen, Instant now) =>

@@ -61,6 +61,12 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// </summary>
     public object? Worker { get; set; }
 
+    /// <summary>The program of a worker has failed, and starts no earlier, by <see cref="IHandlerHost.Now"/>.</summary>
+    public long RestartAt { get; set; }
+
+    /// <summary>The program of a worker has had its first event for a while.</summary>
+    public bool IsUnanswered { get; set; }
+
     /// <inheritdoc cref="HandlerRule.Client"/>
     public JobClient? Client { get; init; }
 

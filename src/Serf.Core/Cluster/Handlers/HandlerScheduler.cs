@@ -732,7 +732,8 @@ internal sealed class HandlerScheduler(
         foreach (HandlerQueue queue in _slots)
         {
             bool canStart = !queue.IsActive && (queue.IsWorker || HasFreeProcess) && queue.Client?.IsSilent != true;
-            next = Math.Min(next, queue.Slot!.Share(canStart, LeavesStored || EndsJobs || Host.IsEnding));
+            bool isLeaving = LeavesStored || EndsJobs || Host.IsEnding;
+            next = Math.Min(next, queue.Slot!.Share(canStart, isLeaving, queue.RestartAt, queue.IsUnanswered));
         }
 
         return next;

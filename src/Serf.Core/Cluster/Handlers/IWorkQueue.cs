@@ -28,6 +28,10 @@ internal interface IWorkQueue
     /// <param name="reason">Why the handler could not start; null to keep the job's reason.</param>
     void Release(JobLease lease, Instant now, string? reason = null);
 
+    /// <summary>Tells the cluster why the handler finishes no jobs, or that this has ended.</summary>
+    /// <param name="failure">Why it is <see cref="HandlerTrouble.Restarting"/>; otherwise empty.</param>
+    void SetTrouble(IJobHandler handler, HandlerTrouble trouble, string failure, Instant now);
+
     /// <summary>The handler is gone. It still releases the jobs that it is given.</summary>
     void Remove(IJobHandler handler, Instant now);
 

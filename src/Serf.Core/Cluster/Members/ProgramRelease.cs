@@ -101,6 +101,9 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>It answers a hello that asks for the table of its signers.</summary>
     public bool TellsSigners => IsAtLeast(24);
 
+    /// <summary>It can read a hello which says that a worker's handler restarts, or has not answered.</summary>
+    public bool KnowsHandlerTroubles => IsAtLeast(24);
+
     /// <summary>It waits for the result of a job whose worker has left at the job's request.</summary>
     public bool AwaitsLeavingJobs => IsAtLeast(23);
 

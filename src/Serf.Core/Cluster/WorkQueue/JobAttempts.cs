@@ -22,6 +22,11 @@ internal sealed class JobConsumer(IJobHandler handler)
 
     /// <summary>When its queues were last searched for a job.</summary>
     public Instant SearchedAt { get; set; }
+
+    public HandlerTrouble Trouble { get; set; }
+
+    /// <inheritdoc cref="WorkerEntry.Failure"/>
+    public ByteString Failure { get; set; }
 }
 
 /// <summary>
@@ -253,7 +258,8 @@ internal sealed class JobAttempts(
         Invariant.Holds(_unannounced.Count == 0 || DueAt != Instant.Never, "a long run will be announced");
     }
 
-    private static int RankOf(Job job, uint worker, bool isBackingOff) =>
+    /// <summary>Of the workers, those with the lowest rank take the job.</summary>
+    public static int RankOf(Job job, uint worker, bool isBackingOff) =>
         (isBackingOff ? 4 : 0)
             + (Array.IndexOf(job.State.FailedOn, worker) switch { < 0 => 0, 0 => 3, _ => 2 });
 

@@ -118,7 +118,21 @@ internal sealed class JobWaits
     private static string TextOf(TimeSpan time) =>
         GoDuration.ToText(TimeSpan.FromSeconds(Math.Max(Math.Round(time.TotalSeconds), 1)));
 
-    private List<Taker> TakersOf(Job job) => _takers.FindAll(taker => MayTake(taker, job));
+    // The workers that would take the job when they are free.
+    private List<Taker> TakersOf(Job job)
+    {
+        List<Taker> takers = _takers.FindAll(taker => MayTake(taker, job));
+        if (takers.Count == 0 || job.State.FailedOn.Length == 0)
+        {
+            return takers;
+        }
+
+        // The others leave the job to these, even while they are idle themselves.
+        int best = takers.Min(RankOf);
+        return takers.FindAll(taker => RankOf(taker) == best);
+
+        int RankOf(Taker taker) => JobAttempts.RankOf(job, taker.Peer.Hash, taker.Worker.IsBackingOff);
+    }
 
     private bool MayTake(Taker taker, Job job)
     {

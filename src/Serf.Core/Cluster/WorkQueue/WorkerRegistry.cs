@@ -41,6 +41,9 @@ internal sealed class WorkerRegistry(
     // When a hello could not tell from which time the handlers receive events. Another follows the first contact.
     private Instant _toldNoTimeAt = Instant.Never;
     private List<ByteString> _silent = [];
+
+    // The handlers that have any trouble.
+    private readonly List<JobConsumer> _troubled = [];
     private ulong _session;
     private ulong _version;
     private string _told = "";
@@ -119,6 +122,21 @@ internal sealed class WorkerRegistry(
         OnChanged(now);
     }
 
+    /// <summary>Tells all members the <see cref="JobConsumer.Trouble"/> of a handler, which has changed.</summary>
+    public void OnTrouble(JobConsumer consumer, Instant now)
+    {
+        if (consumer.Trouble == HandlerTrouble.None)
+        {
+            _troubled.Remove(consumer);
+        }
+        else if (!_troubled.Contains(consumer))
+        {
+            _troubled.Add(consumer);
+        }
+
+        OnChanged(now);
+    }
+
     /// <summary>Tells all members if this node's traits or queues differ from what they know.</summary>
     /// <param name="isForced">Tells them in any case, so that they compare their tables.</param>
     public void OnChanged(Instant now, bool isForced = false)
@@ -130,7 +148,8 @@ internal sealed class WorkerRegistry(
 
         string facts = $"{(int)Traits} {string.Join(',', _handled)} " + string.Join(
             ',', OwnQueues(namesSilent: true, now).ConvertAll(
-                static one => $"{one.Queue.Name} {one.Queue.Epoch} {one.IsBackingOff} {one.IsSilent}"));
+                static one => $"{one.Queue.Name} {one.Queue.Epoch} {one.IsBackingOff} {one.IsSilent} "
+                    + $"{(int)one.Trouble} {one.Failure}"));
         if (facts != _told || isForced)
         {
             _told = facts;
@@ -386,6 +405,11 @@ internal sealed class WorkerRegistry(
             further |= HelloTraits.HasSigners;
         }
 
+        if (_troubled.Count > 0 && peer.Member.Release.KnowsHandlerTroubles)
+        {
+            further |= HelloTraits.HasTroubles;
+        }
+
         return new JobHello(
             _session, _version, peer.Hello?.Stamp ?? 0, Traits | further, table.Sum, UnhandledSum: 0,
             _handled, OwnQueues(peer == peers.Self || peer.Member.Release.KnowsSilentClients, now))
@@ -483,7 +507,20 @@ internal sealed class WorkerRegistry(
         .FindAll(static queue => queue.HasOwnHandler)
         .ConvertAll(queue => _silent.Contains(queue.Name)
             ? new WorkerEntry(queue.Entry, IsBackingOff: true, IsSilent: namesSilent)
-            : new WorkerEntry(queue.Entry, queue.Backoff.IsActive(now)));
+            : WithTrouble(new WorkerEntry(queue.Entry, queue.Backoff.IsActive(now))));
+
+    private WorkerEntry WithTrouble(WorkerEntry entry)
+    {
+        foreach (JobConsumer consumer in _troubled)
+        {
+            if (consumer.Trouble > entry.Trouble && consumer.Names.Contains(entry.Queue.Name))
+            {
+                entry = entry with { Trouble = consumer.Trouble, Failure = consumer.Failure };
+            }
+        }
+
+        return entry;
+    }
 
     private long FindStoreRoom()
     {

@@ -75,6 +75,9 @@ public class JobSlotTests
 
         public void Release(JobLease lease, Instant now, string? reason) => throw new NotSupportedException();
 
+        public void SetTrouble(IJobHandler handler, HandlerTrouble trouble, string failure, Instant now) =>
+            throw new NotSupportedException();
+
         public void Remove(IJobHandler handler, Instant now) => throw new NotSupportedException();
 
         public void Inherit(List<ByteString> names, ulong first, Predicate<ulong> isOpen, Instant now) => throw new NotSupportedException();

@@ -1,6 +1,7 @@
 using System;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store.Format;
@@ -60,6 +61,11 @@ public sealed class JobMessageTests
         (
             new JobHello(1, 2, 3, HelloTraits.HasSigners, 4, 5, [], []) { Signers = new(9, ByteString.Copy([1, 0x61, 0])) },
             "d4" + From + "010203" + "8040" + "0400000000000000" + "0500000000000000" + "00" + "09000000" + "03016100" + "00"),
+        (
+            new JobHello(
+                1, 2, 3, HelloTraits.HasTroubles, 4, 5, [],
+                [new(_queue, IsBackingOff: false) { Trouble = HandlerTrouble.Restarting, Failure = ByteString.FromText("x") }]),
+            "d4" + From + "010203" + "808001" + "0400000000000000" + "0500000000000000" + "00" + "00" + Queue + "00" + "02" + "0178"),
         (new RelayRequest(0x04030201, new JobUpdates(7, [new(_id, _mark, null)])), "e0" + From + "01020304" + "07" + Id + "00" + End),
         (new JobUpdates(7, [new(_id, _mark, null), new(_id, null, _state)]), "d5" + From + "07" + Id + "00" + End + Id + "01" + State),
         (new JobTableRequest(7, TableSection.Jobs, _id, [_queue], [(2, 3)]), "d6" + From + "07" + "01" + Id + "01" + Queue + "02" + "0300000000000000"),
