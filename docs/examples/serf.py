@@ -60,8 +60,8 @@ class Serf:
     """A connection to an agent. Supports one open stream at a time."""
 
     # Commands whose reply has a body.
-    WITH_BODY = {"alarms", "cancel-job", "clear-queue", "create-queue", "delete-queue", "drain", "get-coordinate",
-                 "handlers", "install-key", "invite", "jobs", "join", "kept", "list-keys", "members",
+    WITH_BODY = {"alarms", "cancel-job", "clear-failed-jobs", "clear-queue", "create-queue", "delete-queue", "drain",
+                 "get-coordinate", "handlers", "install-key", "invite", "jobs", "join", "kept", "list-keys", "members",
                  "members-filtered", "once", "once-forget", "publish", "publish-to", "queues", "reload", "remove-key",
                  "reset-voters", "resume", "retry-jobs", "rotate-keys", "skip-handler", "stats", "upload", "use-key"}
 

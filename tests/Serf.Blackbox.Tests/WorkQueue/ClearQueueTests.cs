@@ -41,6 +41,21 @@ public sealed class ClearQueueTests : BlackboxTest
     }
 
     [Fact]
+    public void Clearing_the_failed_jobs_keeps_all_others()
+    {
+        Agent agent = Start("n1", Store, $"-event-handler=one:mail,one:invoice={Command}");
+        agent.Cli("event", "-wait", "invoice", "bad");
+        Send(agent, "mail", "bad", "bad", "held", "next");
+        AwaitRecorded("begun", 4);
+
+        string text = agent.Run("queue", "-clear", "-state=failed", "mail");
+
+        Assert.Equal("Discarded 2 jobs that had failed in 'mail'\n", text);
+        Assert.Matches("invoice +0 +0 +1 .*\nmail +1 +1 +0 ", agent.Run("queue"));
+        Write("go", "");
+    }
+
+    [Fact]
     public void Skipping_counts_the_jobs_of_each_queue()
     {
         Agent agent = Start("n1", Store, $"-event-handler=one:mail,one:invoice,concurrency:2={Command}");

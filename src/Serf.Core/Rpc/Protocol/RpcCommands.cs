@@ -100,6 +100,9 @@ internal static class RpcCommands
     public static readonly RpcCommand<NamedJob> CancelJob = new("cancel-job", RpcResponseForm.Body);
     public static readonly RpcCommand<QueueRequest> CreateQueue = new("create-queue", RpcResponseForm.Body);
     public static readonly RpcCommand<QueueRequest> ClearQueue = new("clear-queue", RpcResponseForm.Body);
+
+    // Not a field of clear-queue: an earlier agent would skip that, and cancel the waiting jobs.
+    public static readonly RpcCommand<QueueRequest> ClearFailedJobs = new("clear-failed-jobs", RpcResponseForm.Body);
     public static readonly RpcCommand<QueueRequest> DeleteQueue = new("delete-queue", RpcResponseForm.Body);
     public static readonly RpcCommand<WorkRequest> Work = new("work", RpcResponseForm.Opening);
     public static readonly RpcCommand<ConfirmJobRequest> ConfirmJob = new("confirm-job");

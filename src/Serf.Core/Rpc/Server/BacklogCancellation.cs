@@ -6,12 +6,12 @@ using Serf.Cluster.WorkQueue;
 namespace Serf.Rpc.Server;
 
 /// <summary>
-/// Cancels any number of waiting jobs, in batches that the members confirm one by one. All at once would block the
+/// Cancels any number of jobs, in batches that the members confirm one by one. All at once would block the
 /// node's thread, and exceed the updates that a node keeps for its members, which would then run the oldest jobs.
 /// </summary>
-/// <param name="ids">A job that no longer waits at its turn is left alone.</param>
+/// <param name="phase">A job that has left it by its turn is left alone.</param>
 /// <param name="counts">Receives the cancelled jobs.</param>
-internal sealed class BacklogCancellation(IClientAgent agent, List<EventId> ids, EventCounts counts)
+internal sealed class BacklogCancellation(IClientAgent agent, List<EventId> ids, JobPhase phase, EventCounts counts)
 {
     public const int BatchCountMax = 4096;
 
@@ -52,7 +52,7 @@ internal sealed class BacklogCancellation(IClientAgent agent, List<EventId> ids,
 
     private void Cancel(EventId id)
     {
-        if (agent.Jobs.Find(id) is not { Phase: JobPhase.Waiting } job)
+        if (agent.Jobs.Find(id) is not { } job || job.Phase != phase)
         {
             return;
         }

@@ -156,27 +156,29 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
     /// <summary>Cancels the jobs that wait in a queue now. Its workers, and running and failed jobs, stay.</summary>
     public void Clear(ByteString name, Action<QueueResult> onCompleted)
     {
-        if (CheckClear(name) is { } refusal)
+        if (CheckClear(name, JobPhase.Waiting) is { } refusal)
         {
             onCompleted(new(refusal, new(0)));
             return;
         }
 
-        CancelWaiting([name], new EventCounts(), result =>
-        {
-            if (!result.IsRefused)
-            {
-                Audit(RpcCommands.ClearQueue, name.ToString(), $"jobs cancelled: {result.Change.Count}, ");
-            }
+        CancelWaiting(
+            [name], new EventCounts(), result => ConcludeClear(RpcCommands.ClearQueue, name, result, onCompleted));
+    }
 
-            QueueSummary? queue = Jobs.Summarize(name, agent.Clock);
-            QueueChange change = result.Change with
-            {
-                KeptRunningCount = queue?.RunningCount ?? 0,
-                KeptFailedCount = queue?.FailedCount ?? 0,
-            };
-            Conclude(result with { Change = change }, onCompleted, cancelsJobs: true);
-        });
+    /// <summary>Cancels the jobs of a queue that have failed by now. All others stay.</summary>
+    public void ClearFailed(ByteString name, Action<QueueResult> onCompleted)
+    {
+        if (CheckClear(name, JobPhase.Failed) is { } refusal)
+        {
+            onCompleted(new(refusal, new(0)));
+            return;
+        }
+
+        List<EventId> ids = Jobs.List(name, JobPhase.Failed, int.MaxValue).ConvertAll(static job => job.Id);
+        CancelAll(
+            new BacklogCancellation(agent, ids, JobPhase.Failed, new EventCounts()),
+            result => ConcludeClear(RpcCommands.ClearFailedJobs, name, result, onCompleted));
     }
 
     /// <summary>Concerns only this node, so it is complete even before the node has joined.</summary>
@@ -225,7 +227,7 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
     public bool HasUnlisted(ByteString name, JobPhase? phase, int listedCount) => phase is null or JobPhase.Waiting
         && Jobs.Summarize(name, agent.Clock) is { IsQueue: false } queue && queue.WaitingCount > listedCount;
 
-    private Refusal? CheckClear(ByteString name)
+    private Refusal? CheckClear(ByteString name, JobPhase phase)
     {
         // Such a node knows neither all jobs nor which of them are running.
         if (NotJoined is { Length: > 0 } reason)
@@ -245,7 +247,7 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
                 $"'{name}' is not a queue yet. To drop the events that wait for a worker, use 'serf queue -delete'");
         }
 
-        if (Jobs.HasWaitingEvents(name))
+        if (phase == JobPhase.Waiting && Jobs.HasWaitingEvents(name))
         {
             return new(RefusalKind.Conflict, $"the earlier events of '{name}' are still becoming jobs; try again");
         }
@@ -253,10 +255,31 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
         return null;
     }
 
-    /// <param name="onCancelled">Gets a result that is still to be concluded.</param>
+    private void ConcludeClear(RpcCommand command, ByteString name, QueueResult result, Action<QueueResult> onCompleted)
+    {
+        if (!result.IsRefused)
+        {
+            Audit(command, name.ToString(), $"jobs cancelled: {result.Change.Count}, ");
+        }
+
+        QueueSummary? queue = Jobs.Summarize(name, agent.Clock);
+        QueueChange change = result.Change with
+        {
+            KeptRunningCount = queue?.RunningCount ?? 0,
+            KeptFailedCount = queue?.FailedCount ?? 0,
+        };
+        Conclude(result with { Change = change }, onCompleted, cancelsJobs: true);
+    }
+
     private void CancelWaiting(List<ByteString> queues, EventCounts counts, Action<QueueResult> onCancelled)
     {
-        BacklogCancellation backlog = new(agent, [.. queues.Distinct().SelectMany(Jobs.ListWaiting)], counts);
+        List<EventId> ids = [.. queues.Distinct().SelectMany(Jobs.ListWaiting)];
+        CancelAll(new BacklogCancellation(agent, ids, JobPhase.Waiting, counts), onCancelled);
+    }
+
+    /// <param name="onCancelled">Gets a result that is still to be concluded.</param>
+    private void CancelAll(BacklogCancellation backlog, Action<QueueResult> onCancelled)
+    {
         backlog.Run(() => onCancelled(new(
             Refuse(backlog.Error, isKnown: true), new(backlog.CancelledCount, Unconfirmed: backlog.Missing ?? ""))));
     }

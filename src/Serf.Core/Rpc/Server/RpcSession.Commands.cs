@@ -115,6 +115,10 @@ internal sealed partial class RpcSession
             static (session, request) => session.Queues.Clear(request.Name, session.BeginChange())
         },
         {
+            RpcCommands.ClearFailedJobs,
+            static (session, request) => session.Queues.ClearFailed(request.Name, session.BeginChange())
+        },
+        {
             RpcCommands.DeleteQueue,
             static (session, request) => session.Queues.Delete(request.Name, session.BeginChange())
         },

@@ -76,7 +76,8 @@ internal sealed class RpcClient(IConnection connection, TimeSpan responseTimeout
     [
         RpcCommands.Join, RpcCommands.ForceLeave, RpcCommands.Tags, RpcCommands.ListKeys,
         RpcCommands.InstallKey, RpcCommands.UseKey, RpcCommands.RemoveKey, RpcCommands.RotateKeys,
-        RpcCommands.Upload, RpcCommands.UploadPiece, RpcCommands.ClearQueue, RpcCommands.SkipHandler,
+        RpcCommands.Upload, RpcCommands.UploadPiece, RpcCommands.ClearQueue, RpcCommands.ClearFailedJobs,
+        RpcCommands.SkipHandler,
     ];
 
     private readonly Queue<RpcResponse> _records = new();

@@ -6,6 +6,7 @@ using Serf.Cli.Parsing;
 using Serf.Cli.Queues;
 using Serf.Cli.Signing;
 using Serf.Cluster;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
@@ -59,7 +60,9 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
           -create                   Make NAME a queue before it has a worker.
                                     Default: false.
           -clear                    Cancel the waiting jobs of NAME. Its workers, and
-                                    its running and failed jobs, stay. Default: false.
+                                    its running and failed jobs, stay. With
+                                    -state=failed, discard only the failed jobs.
+                                    Default: false.
           -delete                   Delete the queue NAME and cancel its jobs. It must
                                     not have a worker. Default: false.
           -drain                    Take no more jobs on this node, until -resume or a
@@ -82,12 +85,20 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
           $ serf queue -state=failed compress
           $ serf queue -retry-failed compress
 
+          Discard the failed jobs instead:
+
+          $ serf queue -clear -state=failed compress
+
           Let this node finish its jobs before maintenance:
 
           $ serf queue -drain -wait=1h && reboot
         """;
 
-    private bool IsList => _list.Value || _state.IsSet || _limit.IsSet;
+    private bool IsList => _list.Value || ListsState || _limit.IsSet;
+
+    private bool ListsState => _state.IsSet && !_clear.Value;
+
+    private bool ClearsFailed => _clear.Value && RpcJob.PhaseOf(_state.Value) == JobPhase.Failed;
 
     protected override int Run(CliContext context)
     {
@@ -107,6 +118,11 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
         catch (RpcClientException exception) when (exception.Message == RpcNames.UnsupportedCommand)
         {
             string command = _clear.Value ? "serf queue -clear" : "serf queue";
+            if (ClearsFailed)
+            {
+                command += " -state=failed";
+            }
+
             throw new CommandException(
                 $"Error: the agent does not support '{command}', because it is HashiCorp Serf or an older "
                 + "Serf.Native. Restart it with this release, or use -rpc-addr to ask another agent");
@@ -122,6 +138,7 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
             : _retryFailed.Value ? changes.RetryFailed(name, _sign)
             : _cancel.IsSet ? changes.Cancel(_cancel.Value)
             : _create.Value ? changes.Create(name)
+            : ClearsFailed ? changes.ClearFailed(name)
             : _clear.Value ? changes.Clear(name)
             : _delete.Value ? changes.Delete(name)
             : _drain.Value || _wait.IsSet ? changes.Drain(_drain.Value, timeout, PollInterval)
@@ -133,7 +150,7 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
     {
         List<string> actions =
         [
-            !IsList ? "" : _list.Value ? "-list" : _state.IsSet ? "-state" : "-limit",
+            !IsList ? "" : _list.Value ? "-list" : ListsState ? "-state" : "-limit",
             _id.IsSet ? "-id" : "",
             _retry.IsSet ? "-retry" : "",
             _retryFailed.Value ? "-retry-failed" : "",
@@ -165,6 +182,11 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
         if (_state.IsSet && RpcJob.PhaseOf(_state.Value) is null)
         {
             throw Misuse("-state must be waiting, running or failed.");
+        }
+
+        if (_clear.Value && RpcJob.PhaseOf(_state.Value) == JobPhase.Running)
+        {
+            throw Misuse("-clear takes -state=waiting or -state=failed. To cancel a running job, use -cancel=ID.");
         }
 
         // The prefix belongs to the handler's filter, and no worker would ever take jobs of this name.

@@ -79,6 +79,19 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
         return ReportJobs(text, QueueJson.Cleared(json.BeginObject(), change), change, error: null);
     }
 
+    public int ClearFailed(ByteString name)
+    {
+        QueueChange change = client.Change(RpcCommands.ClearFailedJobs, new QueueRequest(name));
+        string text = $"Discarded {QueueText.Count(change.Count)} that had failed in '{name}'";
+        if (change.KeptFailedCount > 0)
+        {
+            text += $"; kept {change.KeptFailedCount} that failed meanwhile";
+        }
+
+        using JsonWriter json = new(isIndented: true);
+        return ReportJobs(text, QueueJson.Cleared(json.BeginObject(), change), change, error: null);
+    }
+
     public int Delete(ByteString name)
     {
         QueueChange change = client.Change(RpcCommands.DeleteQueue, new QueueRequest(name));

@@ -76,6 +76,8 @@ internal sealed class PortClient(HttpFixture bed, bool isHttp)
         "cancel" => new($"POST /v1/jobs/{text}/cancel", Rpc(RpcCommands.CancelJob, new(text)), Unconfirmed),
         "create" => new($"POST /v1/queues/{text}/create", Rpc(RpcCommands.CreateQueue, new(name)), Unconfirmed),
         "clear" => new($"POST /v1/queues/{text}/clear", Rpc(RpcCommands.ClearQueue, new(name)), Unconfirmed),
+        "clear-failed" => new(
+            $"POST /v1/queues/{text}/clear-failed", Rpc(RpcCommands.ClearFailedJobs, new(name)), Unconfirmed),
         "delete" => new($"POST /v1/queues/{text}/delete", Rpc(RpcCommands.DeleteQueue, new(name)), Unconfirmed),
         "drain" => new("POST /v1/drain", Rpc(RpcCommands.Drain), Unconfirmed),
         "resume" => new("POST /v1/resume", Rpc(RpcCommands.Resume), Unconfirmed),

@@ -52,6 +52,7 @@ public abstract class PortContractTests
         { $"cancel {Waiting}", $"cancel {Waiting}", $"cancel-job mail: job {Waiting}, " },
         { "create post", "create post", "create-queue post: " },
         { "clear mail", $"cancel {Waiting}", "clear-queue mail: jobs cancelled: 1, " },
+        { "clear-failed mail", "cancel 2-00000000000000ff", "clear-failed-jobs mail: jobs cancelled: 2, " },
         { "delete mail", "delete mail", "delete-queue mail: jobs cancelled: 3, " },
         { "skip worker", $"cancel {Waiting}", "" },
     };
@@ -107,6 +108,7 @@ public abstract class PortContractTests
     [InlineData($"retry {Unknown}", 404, "no such job")]
     [InlineData($"cancel {Unknown}", 404, "no such job")]
     [InlineData("clear post", 404, "there is no queue named 'post'")]
+    [InlineData("clear-failed post", 404, "there is no queue named 'post'")]
     [InlineData("delete post", 404, "no such queue")]
     [InlineData("query _serf_list-keys", 400, RpcNames.ReservedQueryName)]
     [InlineData("rerun 7", 400, "event ID")]
@@ -154,6 +156,7 @@ public abstract class PortContractTests
     {
         Agent.NotReadyReason = "wrong key";
         AssertFails("clear mail", 503, "wrong key");
+        AssertFails("clear-failed mail", 503, "wrong key");
 
         Agent.NotReadyReason = null;
         Queues.NamesWithWaitingEvents.Add(Queues.Queues[0].Name);
@@ -183,6 +186,20 @@ public abstract class PortContractTests
 
         AssertFails(request, 503, "db2 did not confirm it");
         Assert.Equal([Batch, Batch + 2], cancelledCounts);
+    }
+
+    [Fact]
+    public void Clearing_the_failed_jobs_spares_one_that_is_retried_meanwhile()
+    {
+        const int Batch = BacklogCancellation.BatchCountMax;
+        JobInfo failed = Queues.Open[0];
+        Queues.Open.AddRange(Enumerable.Range(10, Batch).Select(time => failed with { Id = new((ulong)time, 1) }));
+        Queues.OnConfirm = () => Queues.Open[^1] = Queues.Open[^1] with { Phase = JobPhase.Waiting };
+
+        AssertSucceeds("clear-failed mail");
+
+        Assert.Equal(Queues.Open.FindAll(job => job.Phase == JobPhase.Failed).Select(job => $"cancel {job.Id}"), Agent.Calls);
+        Assert.Equal(Batch + 1, Agent.Calls.Count);
     }
 
     [Fact]

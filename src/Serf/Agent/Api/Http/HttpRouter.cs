@@ -117,7 +117,7 @@ internal sealed class HttpRouter(
     private HttpRoute[] NewRoutes()
     {
         MemberEndpoints members = new(agent, feeds);
-        EventEndpoints events = new(agent, feeds);
+        EventEndpoints events = new(agent, feeds, gate);
         ControlEndpoints control = new(agent, gate);
         QueueEndpoints queues = new(agent, gate);
         return
@@ -151,6 +151,7 @@ internal sealed class HttpRouter(
             new("POST /v1/jobs/*/retry", HttpRight.Token, queues.Retry),
             new("POST /v1/jobs/*/cancel", HttpRight.Token, queues.Cancel),
             new("POST /v1/queues/*/retry", HttpRight.Token, queues.RetryAll),
+            new("POST /v1/queues/*/clear-failed", HttpRight.Token, queues.ClearFailed),
             new("POST /v1/queues/*/create", HttpRight.Control, queues.Create),
             new("POST /v1/queues/*/clear", HttpRight.Control, queues.Clear),
             new("POST /v1/queues/*/delete", HttpRight.Control, queues.Delete),

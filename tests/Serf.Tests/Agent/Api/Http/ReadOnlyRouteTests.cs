@@ -49,6 +49,17 @@ public sealed class ReadOnlyRouteTests
         Assert.DoesNotContain("Serf-Access", Ask("GET /v1/events", Writer).Answer, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void The_event_stream_tells_the_dashboard_whether_it_may_control_the_agent()
+    {
+        string withoutControl = new HttpFixture().Send("GET /v1/events HTTP/1.1\nHost: web1\n\n");
+
+        Assert.Contains("\r\nSerf-Control: true\r\n", Ask("GET /v1/events", Writer).Answer, StringComparison.Ordinal);
+        Assert.DoesNotContain("Serf-Control", Ask("GET /v1/events", Reader).Answer, StringComparison.Ordinal);
+        Assert.StartsWith("HTTP/1.1 200 ", withoutControl, StringComparison.Ordinal);
+        Assert.DoesNotContain("Serf-Control", withoutControl, StringComparison.Ordinal);
+    }
+
     private static (string Answer, int CallCount) Ask(string line, string token)
     {
         HttpFixture bed = new("secret", allowsControl: true);

@@ -17,7 +17,7 @@ using Serf.Wire.Messages;
 namespace Serf.Agent.Api.Http.Endpoints;
 
 /// <summary>Events and queries over HTTP (<c>docs/http.md</c>).</summary>
-internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
+internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpGate gate)
 {
     /// <summary>The events that stay in memory for each of these names.</summary>
     public const int EventsPerNameMax = 10;
@@ -60,8 +60,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
         if (error is null)
         {
             EventFeed feed = new(request.Session, feeds, filters, results) { WantsFiles = withFiles };
-            string access = request.IsReadOnly ? "Serf-Access: read-only\r\n" : "";
-            if (request.Session.Begin(EventStreamType, feed, access))
+            if (request.Session.Begin(EventStreamType, feed, AccessHeader(request)))
             {
                 feed.Start(isResumed ? last : null, withMembers, recentCount, perNameCount);
             }
@@ -209,6 +208,17 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
             RequestAck = wantsAcks,
             Timeout = timeout,
         });
+    }
+
+    // The dashboard offers only the actions that this permits.
+    private string AccessHeader(HttpRequest request)
+    {
+        if (request.IsReadOnly)
+        {
+            return "Serf-Access: read-only\r\n";
+        }
+
+        return gate.AllowsControl ? "Serf-Control: true\r\n" : "";
     }
 
     private HttpError? RefusalByAll(ByteString wireName, EventTarget? target)

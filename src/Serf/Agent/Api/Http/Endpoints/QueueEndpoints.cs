@@ -89,6 +89,11 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
         (queues, done) => queues.Clear(request.Name, done),
         static (json, result) => QueueJson.Cleared(json, result.Change));
 
+    public HttpError? ClearFailed(HttpRequest request) => Change(
+        request,
+        (queues, done) => queues.ClearFailed(request.Name, done),
+        static (json, result) => QueueJson.Cleared(json, result.Change));
+
     public HttpError? Delete(HttpRequest request) =>
         Change(request, (queues, done) => queues.Delete(request.Name, done));
 
