@@ -87,6 +87,8 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
         return Find(id) is null ? "no such job" : Refusals.GetValueOrDefault(id) ?? Note($"retry {id}");
     }
 
+    public string? RefusalOfRetry(EventId id) => Refusals.GetValueOrDefault(id);
+
     public string? Cancel(EventId id, Instant now) => Find(id) is null ? "no such job" : Note($"cancel {id}");
 
     public string? Create(ByteString name, Instant now) => Note($"create {name}");

@@ -85,6 +85,10 @@ internal interface IJobQueues
     /// <returns>Null, or why the job is not retried.</returns>
     string? Retry(EventId id, RetryRequest retry, Instant now);
 
+    /// <summary>What <see cref="Retry"/> would say to an unsigned retry of a failed job. It changes nothing.</summary>
+    /// <returns>Null if it would not refuse, or if the job has not failed.</returns>
+    string? RefusalOfRetry(EventId id);
+
     /// <summary>Ends a job on all nodes. A script's run continues, and a client's is canceled.</summary>
     /// <returns>Null, or why the job is not cancelled.</returns>
     /// <remarks>It can be repeated if <see cref="Confirm"/> has failed for it.</remarks>

@@ -232,6 +232,10 @@ internal sealed class QueueAdministration(
         return null;
     }
 
+    public string? RefusalOfRetry(EventId id) => table.Find(id) is { State.Phase: JobPhase.Failed } job
+        ? obstacles.OfRetry(job, new RetryRequest(job.State.Retry.Number + 1, null))
+        : null;
+
     public string? Cancel(EventId id, Instant now)
     {
         // Such a worker is not told, and would run the job all the same.

@@ -94,7 +94,8 @@ internal static class QueueJson
     }
 
     /// <summary>Adds the object of a waiting, running or failed job.</summary>
-    public static JsonWriter Job(JsonWriter json, JobInfo job)
+    /// <param name="retryRefusal">Why an unsigned retry would be refused; null to say nothing about that.</param>
+    public static JsonWriter Job(JsonWriter json, JobInfo job, string? retryRefusal = null)
     {
         byte[] payload = job.Event.Payload ?? [];
         json.BeginObject()
@@ -107,6 +108,11 @@ internal static class QueueJson
             .Text("since"u8, TimeText(job.State.At))
             .Text("reason"u8, job.State.Reason.Span);
         OptionalText(json, "waits_for"u8, job.WaitsFor);
+        if (retryRefusal is not null)
+        {
+            json.Text("retry_refusal"u8, retryRefusal);
+        }
+
         _ = job.KeptUntil != 0 ? json.Text("kept_until"u8, TimeText(job.KeptUntil)) : json;
         _ = Utf8.IsValid(payload)
             ? json.Text("payload"u8, payload)

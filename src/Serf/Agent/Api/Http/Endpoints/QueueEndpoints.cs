@@ -44,7 +44,7 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
 
         List<JobInfo> jobs = Jobs.WithWaits(Jobs.List(request.Name, phase, limit + 1), request.Now);
         JsonWriter json = BeginList(request).Key("jobs"u8).BeginArray();
-        jobs[..Math.Min(jobs.Count, limit)].ForEach(job => QueueJson.Job(json, job));
+        jobs[..Math.Min(jobs.Count, limit)].ForEach(job => QueueJson.Job(json, job, Jobs.RefusalOfRetry(job.Id)));
         bool hasMore = jobs.Count > limit || Queues(request).HasUnlisted(request.Name, phase, jobs.Count);
         return request.Reply(json.EndArray().Key("more"u8).Bool(hasMore).EndObject());
     }
