@@ -94,7 +94,15 @@ groups:
     annotations:
       summary: "Queue {{ $labels.queue }} has failed jobs, or jobs that have waited for over 15 minutes"
       description: >-
-        Retry failed jobs with 'serf queue -retry-failed NAME', or cancel them. If jobs wait, add workers.
+        Run 'serf top', which says why jobs have failed or what they wait for. Retry failed jobs with 'serf queue
+        -retry-failed NAME', or discard them. If the workers are merely busy, add more.
+  - alert: SerfQueueFailing
+    expr: max by (job, queue) (serf_jobs_alarm{kind="queue-failing"}) > 0
+    for: 5m
+    annotations:
+      summary: "The jobs of queue {{ $labels.queue }} keep failing, and none succeeds"
+      description: >-
+        Fix the cause, which 'serf top' shows. The jobs are retried by themselves, and the first success ends the alert.
   - alert: SerfQueueHasNoWorker
     expr: >
       max by (job, queue) (serf_jobs{state="waiting"}) > 0

@@ -4,16 +4,19 @@ namespace Serf.Cluster.Health;
 
 /// <summary>A present difference between what is wanted and what is (<c>docs/protocol/alarms.md</c>).</summary>
 /// <param name="Kind">One of the constants.</param>
-/// <param name="Name">Of the event or the job; empty for a command.</param>
+/// <param name="Name">Of the event, the job or the queue; empty for a command.</param>
 /// <param name="Text">What has happened, and where.</param>
 /// <param name="Reason">Why; may be empty.</param>
 /// <param name="Nodes">Those that need attention, ordered by name; empty if they are not known.</param>
-/// <param name="Id">A batch of the rollout; empty for none.</param>
+/// <param name="Id">A batch of the rollout, or the job of a queue that has failed last; empty for none.</param>
 internal sealed record Alarm(string Kind, string Name, string Text, string Reason, List<string> Nodes, string Id = "")
 {
     public const string Rollout = "rollout";
     public const string Version = "version";
     public const string Once = "once";
+    public const string QueueFailed = "queue-failed";
+    public const string QueueFailing = "queue-failing";
+    public const string QueueWaiting = "queue-waiting";
 
     // The kinds of notices.
     public const string Trial = "trial";
@@ -24,6 +27,11 @@ internal sealed record Alarm(string Kind, string Name, string Text, string Reaso
 
     /// <summary>What ends it. Empty from an earlier release, and for a notice that asks for nothing.</summary>
     public string Remedy { get; init; } = "";
+
+    public bool IsOfQueue => Kind is QueueFailed or QueueFailing or QueueWaiting;
+
+    /// <summary>A queue or a job of <c>serf once</c> can have the same name as a deploy.</summary>
+    public bool IsOfRollout => Kind is Rollout or Version;
 
     /// <summary>The text, the reason and the remedy.</summary>
     public string Line

@@ -39,7 +39,11 @@ internal sealed class OwnAlarmRules(
         OwnAlarmRules rules = new(
             self, members, summary ?? new([], []), node.KeptStatusesOf(members),
             node.AnswerTurns(clock.Now).Claims, node.MayHandle, clock.WallTime);
-        return rules.Apply(rollouts) with { OnceJobs = jobs.List(clock.WallTime) };
+        return rules.Apply(rollouts) with
+        {
+            OnceJobs = jobs.List(clock.WallTime),
+            Queues = QueueAlarms.Of(node.QueueConditions(clock.Now)),
+        };
     }
 
     public OwnAlarms Apply(List<RolloutProgress> rollouts)

@@ -30,4 +30,7 @@ internal sealed record OwnAlarms
     public List<OnceEnd> OnceEnds { get; init; } = [];
 
     public List<OnceJob> OnceJobs { get; init; } = [];
+
+    /// <summary>These are whole, because each node has the jobs of all.</summary>
+    public List<Alarm> Queues { get; init; } = [];
 }

@@ -17,6 +17,7 @@ internal static class Remedies
     public const string OutageFirst = "If an outage is the cause, mend that first";
     public const string Finish = "Finish: ";
     public const string Wait = "It ends when the catch-up has finished. To see what runs and who waits: serf kept";
+    public const string OfDrainedQueue = "Run on one of those nodes: serf queue -resume";
 
     // More would not fit on a line.
     private const int NodeFlagCountMax = 5;
@@ -36,6 +37,17 @@ internal static class Remedies
         return $"Run it again on a server: serf once {key} -- COMMAND    "
             + $"If it was removed: serf once -forget {Word(failure.Name, "NAME")}";
     }
+
+    public static string OfFailedJobs(string queue) =>
+        $"Mend the cause, and run: serf queue -retry-failed {Word(queue, "NAME")}    "
+        + $"To discard them: serf queue -clear -state=failed {Word(queue, "NAME")}";
+
+    public static string OfFailingJobs(EventId last) =>
+        "Mend the cause. The jobs are retried by themselves, and the first success ends this alarm. "
+        + $"If only that job is bad: serf queue -cancel={last}";
+
+    public static string OfQueueWithoutWorker(string queue) =>
+        $"Start a worker. To discard the jobs instead: serf queue -clear {Word(queue, "NAME")}";
 
     /// <summary>For a rollout that is not kept. Only another run replaces the records of its nodes.</summary>
     public static string OfFailedBatch(ByteString key, List<string> nodes)

@@ -71,13 +71,20 @@ internal record struct RpcAlarm(
     string Kind, string Name, string Text, string Reason, IReadOnlyList<ByteString> Nodes, string Id, string Remedy)
     : IRecord
 {
-    public static RpcAlarm Of(Alarm alarm) => new(
-        alarm.Kind, alarm.Name, alarm.Text, alarm.Reason, alarm.Nodes.ConvertAll(ByteString.FromText), alarm.Id,
-        alarm.Remedy);
+    // An earlier client would show a queue's alarm for the deploy of the same name, so this stands in place of Name.
+    private string? _queue;
+
+    public static RpcAlarm Of(Alarm alarm)
+    {
+        RpcAlarm sent = new(
+            alarm.Kind, alarm.Name, alarm.Text, alarm.Reason, alarm.Nodes.ConvertAll(ByteString.FromText), alarm.Id,
+            alarm.Remedy);
+        return alarm.IsOfQueue ? sent with { Name = "", _queue = alarm.Name } : sent;
+    }
 
     public readonly Alarm ToAlarm() => new(
-        Kind ?? "", Name ?? "", Text ?? "", Reason ?? "", [.. (Nodes ?? []).Select(static name => name.ToString())],
-        Id ?? "")
+        Kind ?? "", _queue is { Length: > 0 } ? _queue : Name ?? "", Text ?? "", Reason ?? "",
+        [.. (Nodes ?? []).Select(static name => name.ToString())], Id ?? "")
     {
         Remedy = Remedy ?? "",
     };
@@ -88,6 +95,11 @@ internal record struct RpcAlarm(
         Kind = fields.Text(1, "Kind"u8, Kind);
         Name = fields.Text(2, "Name"u8, Name);
         Nodes = fields.Texts(3, "Nodes"u8, Nodes);
+        if (fields.Includes(_queue is { Length: > 0 }))
+        {
+            _queue = fields.Text(7, "Queue"u8, _queue ?? "");
+        }
+
         Reason = fields.Text(4, "Reason"u8, Reason);
         Remedy = fields.Text(6, "Remedy"u8, Remedy);
         Text = fields.Text(5, "Text"u8, Text);

@@ -42,7 +42,7 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock) : IResultSink
     {
         if (clock.Now < _validUntil)
         {
-            found(_last);
+            found(WithQueues(_last));
             return;
         }
 
@@ -91,8 +91,13 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock) : IResultSink
         _validUntil = clock.Now + (lifetime > _lifetimeMin ? lifetime : _lifetimeMin);
         List<Action<AlarmReport>> clients = [.. _clients];
         _clients.Clear();
-        clients.ForEach(client => client(_last));
+        AlarmReport report = WithQueues(_last);
+        clients.ForEach(client => client(report));
     }
+
+    // These need no survey, and in a large cluster they would be as late as the shared one.
+    private AlarmReport WithQueues(AlarmReport report) =>
+        report with { Alarms = [.. report.Alarms, .. QueueAlarms.Of(node.QueueConditions(clock.Now))] };
 
     private static bool IsLiveAgent(MemberInfo member) =>
         member.Status == MemberStatus.Alive && !EmbeddedTag.IsIn(member.Tags);

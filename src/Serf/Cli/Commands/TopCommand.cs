@@ -8,6 +8,7 @@ using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cli.Top;
 using Serf.Cluster.Health;
+using Serf.Cluster.Members;
 using Serf.Host;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -37,11 +38,12 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
         Usage: serf top [options]
 
           Shows a live overview of the cluster. The first line is red if a member is
-          missing or unhealthy, a rollout or a job of serf once has failed, or a node
-          has the wrong version. Below are the reasons and what to do, recent events
-          with their results, installed versions, work queues, handlers and members.
-          Serf checks an application only when it installs it. In a terminal, the
-          display refreshes every second. In a pipe or file, it is printed once.
+          missing or unhealthy, a rollout or a job has failed, a queue keeps failing or
+          lacks a worker, or a node has the wrong version. Below are the reasons and
+          what to do, recent events with their results, installed versions, work
+          queues, handlers and members. Serf checks an application only when it
+          installs it. In a terminal, the display refreshes every second. In a pipe or
+          file, it is printed once.
 
           Scroll with the arrow keys, Page Up, Page Down, Home and End. Press / to
           filter, Esc to clear the filter, v to show old versions, and q or Ctrl-C to
@@ -86,18 +88,23 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
             : string.Concat(TopLayout.Draw(state, now, isForScript: true).ConvertAll(static row => row.Text + "\n")));
         if (!isJson)
         {
-            PrintRemedies(context, state.Alarms?.Alarms ?? []);
+            PrintAdvice(context, state);
         }
 
         return 0;
     }
 
     // Scripts read the rows, so these go to stderr.
-    private static void PrintRemedies(CliContext context, List<Alarm> alarms)
+    private static void PrintAdvice(CliContext context, TopState state)
     {
-        foreach (Alarm alarm in alarms.FindAll(static one => one.Remedy.Length > 0))
+        foreach (Alarm alarm in state.Alarms?.Alarms.FindAll(static one => one.Remedy.Length > 0) ?? [])
         {
             Hint.Write(context, VisibleText.Of($"{alarm.Text}. {alarm.Remedy}"));
+        }
+
+        foreach (string warning in TopQueues.WorkerWarnings(state.Queues.Summaries))
+        {
+            Hint.Write(context, VisibleText.Of(warning));
         }
     }
 
@@ -162,14 +169,22 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
         _events = count is null ? null : (count.Value, now);
         List<KeyValuePair<string, Tags>> stats = client.Stats();
         Tags Section(string name) => stats.Find(one => one.Key == name).Value ?? Tags.Empty;
+        QueueList queues = _hasQueues ? client.Queues() : default;
+        AlarmReport? alarms = _hasAlarms ? client.Alarms() : null;
+        RpcMember self = members.Find(member => member.Name.ToString() == _node);
+        if (!ProgramRelease.Parse(self.Release ?? "").RaisesQueueAlarms)
+        {
+            alarms = TopQueues.AddAlarms(alarms, queues.Summaries, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        }
+
         return new TopState(_node, members, handlers?.Handlers, rate)
         {
             NotReadyReason = notReadyReason,
             MissingVoters = Section("once")["missing_voters"u8] is { Length: > 0 } voters ? voters.ToString() : null,
             ClockErrors = Section(RpcNames.ClockErrors),
             DiskErrors = Section(RpcNames.DiskErrors),
-            Queues = _hasQueues ? client.Queues() : default,
-            Alarms = _hasAlarms ? client.Alarms() : null,
+            Queues = queues,
+            Alarms = alarms,
             Kept = _hasAlarms ? client.Kept().FindAll(static status => !status.IsDeleted) : [],
         };
     }

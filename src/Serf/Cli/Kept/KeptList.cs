@@ -80,7 +80,7 @@ internal static class KeptList
     /// <returns>The alarms and notices of a name. Those with the same remedy share a line.</returns>
     public static IEnumerable<string> LinesOf(KeptStatus status, AlarmReport report)
     {
-        List<Alarm> all = report.Alarms.FindAll(one => one.Kind != Alarm.Once && one.Name == $"{status.Name}");
+        List<Alarm> all = report.Alarms.FindAll(one => one.IsOfRollout && one.Name == $"{status.Name}");
 
         // KeptAftermath says more about these.
         all.RemoveAll(one => one.Nodes.Count > 0 && !one.Nodes.Except(status.Stranded).Any());

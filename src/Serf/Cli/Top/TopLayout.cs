@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
-using System.Text;
 using Serf.Cli.Formatting;
 using Serf.Cli.Kept;
 using Serf.Cli.Queues;
@@ -114,11 +113,15 @@ internal static class TopLayout
         bool showsOldVersions = false, int lineWidth = int.MaxValue)
     {
         List<RpcMember> gone = state.Gone;
-        string summary = $"{VisibleText.Of(state.Node)}: {Summary(state)}{JobSummary(state.Queues)}";
-        List<ScreenRow> rows = [new(summary, ColourOf(state))];
+        List<ScreenRow> rows = [new(TopHeadline.Of(state, fieldWidth, lineWidth), ColourOf(state))];
         Table table = new(rows, filter, fieldWidth, lineWidth);
         AlarmReport report = state.Alarms ?? new([], []);
         AddAlarms(table, report, isForScript);
+        if (!isForScript)
+        {
+            AddWarnings(table, "WORKERS", TopQueues.WorkerWarnings(state.Queues.Summaries));
+        }
+
         if (state.NotReadyReason is not (null or RpcNames.Leaving))
         {
             table.Add(Colour.Bad, state.NotReadyReason);
@@ -150,19 +153,8 @@ internal static class TopLayout
 
         table.End("EVENT", "AGE", "RESULT");
         AddKept(table, state.Kept, report, now, isForScript, showsOldVersions);
-        AddQueues(table, state.Queues, isForScript, now);
-        foreach (HandlerState handler in state.Handlers ?? [])
-        {
-            string status = handler.LastStatus.Length > 0 ? handler.LastStatus : "none";
-            table.Add(
-                status is not ("ok" or "none") ? Colour.Bad
-                : handler.Waiting > 0 ? Colour.Warning
-                : Colour.None,
-                handler.Waiting.ToString(CultureInfo.InvariantCulture),
-                status + (handler.IsRunning ? ", running now" : ""), handler.Events, handler.Command);
-        }
-
-        table.End("WAITING", "LAST RUN", "EVENTS", "HANDLER");
+        AddQueues(table, state.Queues, report, isForScript, now);
+        AddHandlers(table, state.Handlers ?? []);
         foreach (RpcMember member in state.Alive)
         {
             table.Add(
@@ -231,7 +223,7 @@ internal static class TopLayout
         table.End("NEXT STEPS", "");
     }
 
-    // The reason has a row of its own, because the end of a long row is cut off.
+    // The reason has rows of its own, because the end of a long row is cut off.
     private static void AddAlarms(Table table, AlarmReport report, bool isForScript)
     {
         foreach (Alarm alarm in report.Alarms)
@@ -239,7 +231,7 @@ internal static class TopLayout
             table.Add(Colour.Bad, alarm.Text);
             if (alarm.Reason.Length > 0)
             {
-                table.Add(Colour.None, "- " + alarm.Reason);
+                table.AddWrapped(Colour.None, "- " + alarm.Reason.TrimEnd());
             }
 
             if (alarm.Remedy.Length > 0 && !isForScript)
@@ -287,20 +279,29 @@ internal static class TopLayout
         table.End(isForScript ? "WARNINGS" : "NOTICES");
     }
 
-    private static void AddQueues(Table table, QueueList list, bool isForScript, long now)
+    private static void AddWarnings(Table table, string heading, IEnumerable<string> warnings)
+    {
+        foreach (string warning in warnings)
+        {
+            table.AddWrapped(Colour.Warning, warning);
+        }
+
+        table.End(heading);
+    }
+
+    private static void AddQueues(Table table, QueueList list, AlarmReport report, bool isForScript, long now)
     {
         foreach (QueueSummary queue in list.Summaries.FindAll(one => one.IsQueue || isForScript))
         {
-            bool isStuck = queue.WaitingCount > 0 && queue.Workers.TrueForAll(static one => one.IsDraining);
-            table.Add(
-                !queue.IsQueue ? Colour.Faint
-                : queue.FailedCount > 0 || isStuck ? Colour.Bad
-                : queue.WaitingCount > 0 ? Colour.Warning
-                : Colour.None,
-                QueueText.Row(queue, now));
+            table.Add(TopQueues.ColourOf(queue, report), QueueText.Row(queue, now));
         }
 
         table.End(QueueText.QueueHeading);
+        if (!isForScript)
+        {
+            AddWarnings(table, "DELAYS", list.Summaries.SelectMany(QueueText.Notes));
+        }
+
         if (QueueText.NodeState(list) is { Length: > 0 } text)
         {
             table.Add(Colour.Warning, text);
@@ -308,46 +309,20 @@ internal static class TopLayout
         }
     }
 
-    private static string JobSummary(QueueList list)
+    private static void AddHandlers(Table table, IReadOnlyList<HandlerState> handlers)
     {
-        (long waiting, long running, long failed) = (0, 0, 0);
-        List<QueueSummary> queues = list.Summaries.FindAll(static queue => queue.IsQueue);
-        foreach (QueueSummary queue in queues)
+        foreach (HandlerState handler in handlers)
         {
-            waiting += queue.WaitingCount;
-            running += queue.RunningCount;
-            failed += queue.FailedCount;
+            string status = handler.LastStatus.Length > 0 ? handler.LastStatus : "none";
+            table.Add(
+                status is not ("ok" or "none") ? Colour.Bad
+                : handler.Waiting > 0 ? Colour.Warning
+                : Colour.None,
+                handler.Waiting.ToString(CultureInfo.InvariantCulture),
+                status + (handler.IsRunning ? ", running now" : ""), handler.Events, handler.Command);
         }
 
-        return queues.Count == 0 ? "" : $"; jobs: {waiting} waiting, {running} running, {failed} failed";
-    }
-
-    private static string Summary(TopState state)
-    {
-        StringBuilder text = new(state.NotReadyReason switch
-        {
-            null => "",
-            RpcNames.Leaving => "leaving the cluster",
-            _ => "not joined",
-        });
-        foreach ((string status, int count) in state.Counts(isByCondition: true))
-        {
-            text.Append(text.Length == 0 ? "" : ", ");
-            text.Append(CultureInfo.InvariantCulture, $"{count} {status}");
-        }
-
-        if (state.Alarms?.Alarms.Count is > 0 and int alarmCount)
-        {
-            text.Append(CultureInfo.InvariantCulture, $", {alarmCount} {(alarmCount == 1 ? "alarm" : "alarms")}");
-        }
-
-        if (state.EventRate is { } rate)
-        {
-            text.Append(CultureInfo.InvariantCulture, $", {rate:0.#} events/s");
-        }
-
-        return state.Handlers is null ? text.ToString() : text.Append(
-            CultureInfo.InvariantCulture, $", {state.WaitingCount} waiting for handlers").ToString();
+        table.End("WAITING", "LAST RUN", "EVENTS", "HANDLER");
     }
 
     /// <summary>Collects the rows of one table after the other.</summary>

@@ -35,7 +35,7 @@ internal sealed class TopVersions(List<KeptStatus> statuses, AlarmReport report,
     }
 
     private bool HasAlarm(KeptStatus status) =>
-        report.Alarms.Exists(alarm => alarm.Kind != Alarm.Once && alarm.Name == status.Name.ToString());
+        report.Alarms.Exists(alarm => alarm.IsOfRollout && alarm.Name == status.Name.ToString());
 
     private IEnumerable<(RememberedVersion Version, Colour Colour, string[] Fields)> RowsOf(KeptStatus status)
     {

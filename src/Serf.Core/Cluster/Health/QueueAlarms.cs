@@ -1,0 +1,104 @@
+using System.Collections.Generic;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives.Text;
+
+namespace Serf.Cluster.Health;
+
+/// <summary>Decides which queues are broken (<c>docs/protocol/alarms.md#queues</c>).</summary>
+internal static class QueueAlarms
+{
+    private const int NameCountMax = 3;
+
+    /// <returns>For each queue, what still goes wrong comes before the jobs that are given up.</returns>
+    public static List<Alarm> Of(List<QueueCondition> queues)
+    {
+        List<Alarm> alarms = [];
+        foreach (QueueCondition queue in queues)
+        {
+            if (LacksWorker(queue))
+            {
+                alarms.Add(OfWaiting(queue));
+            }
+
+            if (queue.LastFailing is { } failure)
+            {
+                alarms.Add(OfFailing($"{queue.Summary.Name}", failure));
+            }
+
+            if (queue.Summary.FailedCount > 0)
+            {
+                alarms.Add(OfFailed(queue));
+            }
+        }
+
+        return alarms;
+    }
+
+    private static bool LacksWorker(QueueCondition queue)
+    {
+        if (queue.Summary.WaitingCount == 0 || queue.Summary.Workers.Exists(static worker => !worker.IsDraining))
+        {
+            return false;
+        }
+
+        // A worker that is being restarted finishes its jobs first, however long they take.
+        if (queue.Summary.RunningCount > 0)
+        {
+            return false;
+        }
+
+        return queue.IsWorkerOverdue;
+    }
+
+    private static Alarm OfWaiting(QueueCondition queue)
+    {
+        string name = $"{queue.Summary.Name}";
+        string text = $"Queue {name}: {Count(queue.Summary.WaitingCount)} waiting";
+        List<string> drained = queue.Summary.Workers.ConvertAll(static worker => $"{worker.Node}");
+        if (drained.Count > 0)
+        {
+            string nodes = "drained: " + NameList.Of(drained, NameCountMax);
+            return new Alarm(Alarm.QueueWaiting, name, text + ", all workers are draining", nodes, drained)
+            {
+                Remedy = Remedies.OfDrainedQueue,
+            };
+        }
+
+        string reason = "no live node has a one: handler for it";
+        if (queue.LastWorker.Length > 0)
+        {
+            reason += $"; the last was {queue.LastWorker}";
+        }
+
+        return new Alarm(Alarm.QueueWaiting, name, text + ", no worker", reason, [])
+        {
+            Remedy = Remedies.OfQueueWithoutWorker(name),
+        };
+    }
+
+    private static Alarm OfFailing(string name, JobFailure last)
+    {
+        string text = $"Queue {name}: jobs keep failing and none succeeds{PlaceOf(last)}";
+        List<string> nodes = last.Node.Length > 0 ? [last.Node] : [];
+        return new Alarm(Alarm.QueueFailing, name, text, last.Reason, nodes, last.Id.ToString())
+        {
+            Remedy = Remedies.OfFailingJobs(last.Id),
+        };
+    }
+
+    // It names no node, because the worker may have been mended long ago.
+    private static Alarm OfFailed(QueueCondition queue)
+    {
+        string name = $"{queue.Summary.Name}";
+        JobFailure? last = queue.LastFailed;
+        string text = $"Queue {name}: {Count(queue.Summary.FailedCount)} failed{PlaceOf(last)}";
+        return new Alarm(Alarm.QueueFailed, name, text, last?.Reason ?? "", [], last?.Id.ToString() ?? "")
+        {
+            Remedy = Remedies.OfFailedJobs(name),
+        };
+    }
+
+    private static string PlaceOf(JobFailure? last) => last is { Node.Length: > 0 } ? $", last on {last.Node}" : "";
+
+    private static string Count(int jobCount) => jobCount == 1 ? "1 job" : $"{jobCount} jobs";
+}

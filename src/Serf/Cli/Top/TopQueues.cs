@@ -1,0 +1,80 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cli.Formatting;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Health;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives.Text;
+
+namespace Serf.Cli.Top;
+
+/// <summary>The queues in <c>serf top</c>. A queue is red only while it has an alarm.</summary>
+internal static class TopQueues
+{
+    private const int NameCountMax = 3;
+
+    // An earlier agent does not tell since when a queue lacks a worker, so the age of its oldest job stands for that.
+    private const long OverdueMilliseconds = TimeSpan.MillisecondsPerMinute;
+
+    /// <summary>
+    /// Applies the agent's rules for an agent that raises no alarms for queues. Otherwise <c>ok</c> would be true
+    /// beside its failed jobs.
+    /// </summary>
+    /// <param name="report">Null if the agent has no alarms at all.</param>
+    /// <param name="now">Milliseconds since 1970.</param>
+    public static AlarmReport? AddAlarms(AlarmReport? report, List<QueueSummary> queues, long now)
+    {
+        // An agent whose tags leave no room for its release only looks like an earlier one.
+        if (report is not null && report.Alarms.Exists(static alarm => alarm.IsOfQueue))
+        {
+            return report;
+        }
+
+        List<QueueCondition> conditions = queues.FindAll(static queue => queue.IsQueue).ConvertAll(
+            queue => new QueueCondition(queue) { IsWorkerOverdue = now - queue.OldestAt >= OverdueMilliseconds });
+        List<Alarm> alarms = QueueAlarms.Of(conditions);
+        if (alarms.Count == 0)
+        {
+            return report;
+        }
+
+        report ??= new AlarmReport([], []);
+        return report with { Alarms = [.. report.Alarms, .. alarms] };
+    }
+
+    public static Colour ColourOf(QueueSummary queue, AlarmReport report)
+    {
+        if (!queue.IsQueue)
+        {
+            return Colour.Faint;
+        }
+
+        if (report.Alarms.Exists(alarm => alarm.IsOfQueue && alarm.Name == $"{queue.Name}"))
+        {
+            return Colour.Bad;
+        }
+
+        return queue.WaitingCount > 0 ? Colour.Warning : Colour.None;
+    }
+
+    /// <summary>Sentences about the workers that do not answer. They are no alarms, since a job may be long.</summary>
+    public static IEnumerable<string> WorkerWarnings(List<QueueSummary> queues)
+    {
+        foreach (QueueSummary queue in queues)
+        {
+            if (queue.Workers.FindAll(static one => one.Trouble == HandlerTrouble.Unanswered) is [_, ..] unanswered)
+            {
+                yield return $"Queue {queue.Name}: the handler on {NamesOf(unanswered)} has not answered its first "
+                    + "job. Does it hang, or not flush its output after each line?";
+            }
+
+            if (queue.Workers.FindAll(static one => one.IsSilent) is [_, ..] silent)
+            {
+                yield return $"Queue {queue.Name}: the application on {NamesOf(silent)} does not answer";
+            }
+        }
+    }
+
+    private static string NamesOf(List<WorkerSummary> workers) =>
+        NameList.Of(workers.ConvertAll(static worker => worker.Node), NameCountMax);
+}
