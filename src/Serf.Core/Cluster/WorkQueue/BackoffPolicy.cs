@@ -21,9 +21,17 @@ internal sealed class BackoffPolicy(NodeContext node, WorkerRegistry registry, J
 
     /// <summary>The jobs for the run after a pause. Those with the most attempts left come first.</summary>
     /// <param name="point">See <see cref="WorkerBackoff.Probe"/>.</param>
-    public static IEnumerable<Job> ProbeJobs(JobQueue queue, double point) =>
-        queue.OpenBackwardsFrom(point).Union(queue.Open).Take(SearchCountMax)
+    public static IEnumerable<Job> ProbeJobs(JobQueue queue, double point)
+    {
+        // A new job would otherwise wait until the search has used up the bad jobs before it.
+        if (queue.Backoff.PrefersArrival && HasArrival(queue))
+        {
+            point = 1;
+        }
+
+        return queue.OpenBackwardsFrom(point).Union(queue.Open).Take(SearchCountMax)
             .OrderBy(static job => IsUntried(job) ? -1 : job.State.FailureCount);
+    }
 
     /// <summary>A run has ended. The job still has the state of that run.</summary>
     /// <param name="retries">Those that its handler allows.</param>
@@ -73,8 +81,7 @@ internal sealed class BackoffPolicy(NodeContext node, WorkerRegistry registry, J
 
         List<QueuePeer> others = registry.WorkersOf(queue.Name);
         IEnumerable<Job> untried = queue.Open.Take(SearchCountMax).Where(IsUntried);
-        Job newest = queue.Open.Max!;
-        List<Job> arrived = IsUntried(newest) && newest.Id.Time > queue.Backoff.NewestFailedTime ? [newest] : [];
+        List<Job> arrived = HasArrival(queue) ? [queue.Open.Max!] : [];
 
         // The runs after the pauses can be second attempts, if all workers pause after those.
         if (retries >= 2 && HasBacklog(queue, others)
@@ -91,6 +98,10 @@ internal sealed class BackoffPolicy(NodeContext node, WorkerRegistry registry, J
     }
 
     private static bool IsUntried(Job job) => job.State.FailedOn.Length == 0;
+
+    // The newest job has never failed, and is newer than all that have failed here.
+    private static bool HasArrival(JobQueue queue) =>
+        IsUntried(queue.Open.Max!) && queue.Open.Max!.Id.Time > queue.Backoff.NewestFailedTime;
 
     private static bool HasBacklog(JobQueue queue, List<QueuePeer> others) =>
         queue.Open.Count / (others.Count + 1) > FewCountMax;

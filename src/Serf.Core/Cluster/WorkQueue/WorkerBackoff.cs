@@ -68,6 +68,9 @@ internal sealed class WorkerBackoff
         }
     }
 
+    /// <summary>Every second pause ends with a new job, if there is one. The others go on with the search.</summary>
+    public bool PrefersArrival => (FailureCount - _tolerance) % 2 == 1;
+
     public bool IsActive(Instant now) => FailureCount >= _tolerance && now < Until + _memory;
 
     /// <returns>The retries that a handler allows; 0 if it has not said so yet.</returns>
