@@ -6,6 +6,7 @@ using System.Net.Sockets;
 using Serf.Cli.Client;
 using Serf.Cli.Top;
 using Serf.Cluster;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.WorkQueue;
@@ -54,6 +55,27 @@ public sealed class QueueCommandTests : IDisposable
             """,
             Run("queue").Output);
         Assert.Equal(new CliRun(1, "Error: there is no queue named 'jobs'; did you mean \"job\"?\n", ""), Run("queue jobs"));
+    }
+
+    [Fact]
+    public void A_queue_and_its_jobs_say_what_they_wait_for()
+    {
+        const string Awaited = "its retry in 8s";
+        WorkerSummary broken = new(Name("w1"), 0, false, false) { Trouble = HandlerTrouble.Restarting, Failure = Name("a\e[2J") };
+        Queues.Queues[0] = Queues.Queues[0] with { Workers = [broken], RetryingCount = 4, WaitsFor = Awaited };
+        AddFailed(1, []);
+        Queues.Open[0] = Queues.Open[0] with { Phase = JobPhase.Waiting, WaitsFor = Awaited };
+
+        CliRun table = Run("queue job");
+
+        Assert.EndsWith("1 (handler restarts: w1)\n", table.Output, StringComparison.Ordinal);
+        Assert.Equal(
+            $"Hint: the oldest job of 'job' waits for {Awaited}\nHint: the handler of 'job' restarts on w1: a\\x1b[2J\n",
+            table.Error);
+        Assert.Contains($"waits for {Awaited}; before: exit status 3", Run("queue -list").Output, StringComparison.Ordinal);
+        Assert.Contains($"Waits for:  {Awaited}\n", Run($"queue -id={Id}").Output, StringComparison.Ordinal);
+        Assert.Matches($"\"retrying\": 4,\\s+\"waits_for\": \"{Awaited}\"", Run("queue -format=json job").Output);
+        Assert.Contains($"\"waits_for\": \"{Awaited}\"", Run("queue -list -format=json").Output, StringComparison.Ordinal);
     }
 
     [Fact]
