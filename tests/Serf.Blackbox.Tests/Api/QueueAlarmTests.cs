@@ -16,7 +16,9 @@ public sealed class QueueAlarmTests : BlackboxTest
         string address = NextAddress();
         Agent a = Keep(new Agent(Binaries.Ours, "a", address, [HttpPort.Flag(address), $"-event-store={PathOf("a")}"]))
             .Started();
-        Start("b", $"-join={a.Gossip}", $"-event-handler=one:mail,retries:0=test -e {PathOf("mended")}");
+        Start(
+            "b", $"-join={a.Gossip}", $"-event-store={PathOf("b")}",
+            $"-event-handler=one:mail,retries:0=test -e {PathOf("mended")}");
         using HttpPort port = new(address);
         Eventually.True("the queue is known", Eventually.Patience, () => Has(port, "/v1/queues", "mail"));
 
