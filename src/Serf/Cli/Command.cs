@@ -170,6 +170,7 @@ internal abstract class Command(FlagSet flags)
             fail(MisplacedTokens.Hide(failure.Message) + "\n");
             WriteNextStep(context, failure.NextStep);
             Hint.UnlistedKey(context, [failure.Message]);
+            Hint.LargeEvent(context, failure.Message);
         }
         catch (Exception exception) when (exception is SerfException or RpcClientException)
         {
@@ -177,6 +178,7 @@ internal abstract class Command(FlagSet flags)
             bool lacksStore = exception is RpcClientException { Kind: RpcErrorKind.NoEventStore };
             WriteNextStep(context, lacksStore ? StoreAdvice : NextStepOf(context, exception));
             Hint.UnlistedKey(context, [exception.Message]);
+            Hint.LargeEvent(context, exception.Message);
         }
 
         return 1;

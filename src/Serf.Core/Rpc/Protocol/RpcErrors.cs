@@ -70,6 +70,10 @@ internal static class RpcErrors
         (RpcNames.RefusedByAll, RpcErrorKind.RefusedByAll),
     ];
 
+    /// <summary>Whether the error is that of an event above <c>user_event_size_limit</c>.</summary>
+    public static bool NamesEventSizeLimit(string error) =>
+        error.Contains("user event exceeds configured limit of ", StringComparison.Ordinal);
+
     public static RpcErrorKind KindOf(string error)
     {
         if (error.Length == 0)

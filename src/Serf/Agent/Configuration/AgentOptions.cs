@@ -287,6 +287,7 @@ internal sealed record AgentOptions
         }
 
         warnings.AddRange(SettingReview.OfQueues(config, handlers));
+        warnings.AddRange(SharedQueues.WarningsOf(config));
         AgentOptions options = new()
         {
             Config = config,

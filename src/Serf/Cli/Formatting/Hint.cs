@@ -4,7 +4,9 @@ using System.Linq;
 using Serf.Agent.Configuration;
 using Serf.Agent.Invites;
 using Serf.Cluster.History;
+using Serf.Primitives;
 using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Formatting;
 
@@ -22,6 +24,18 @@ internal static class Hint
             string command = context.SignsWithFile ? "serf keygen -public=FILE" : "ssh-add -L";
             Write(context, $"give your public key ('{command}') to a colleague who can deploy, to add it as in "
                 + "\"Add and remove people\" in the guide. If you have another key that is listed, use -sign=KEY");
+        }
+    }
+
+    /// <summary>Names the ways out if the error says that an event is too large.</summary>
+    public static void LargeEvent(CliContext context, string error)
+    {
+        // A program that reads stderr by itself gets only HashiCorp Serf's error.
+        bool isForPerson = context.IsErrorTerminal || context.IsErrorApart is not true;
+        if (isForPerson && RpcErrors.NamesEventSizeLimit(error))
+        {
+            Write(context, "send the data with -file=PATH, or raise the setting user_event_size_limit "
+                + $"(up to {Limits.UserEventSizeMax}) of the agent that sends it, and restart that");
         }
     }
 

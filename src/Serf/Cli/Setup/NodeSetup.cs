@@ -34,7 +34,14 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     private ConfigUpdate? _update;
     private bool _needsRestart;
 
+    // A repeated "init" tells a person only what has changed.
+    private bool _isBrief;
+
     private bool WillBeRoot => flags.Service.WillBeRoot(_place);
+
+    // A deploy shows its user what the command prints. A script that reads stdout has taken it apart from stderr.
+    private bool IsReadByPerson =>
+        context.IsTerminal || (context.Environment("SERF_DEPLOY_NAME") is not null && context.IsErrorApart is false);
 
     private bool IsServiceRunning => _place.HasUnit && NodePlace.Manager(context).IsRunning;
 
@@ -46,6 +53,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         using SetupFiles files = new(_place, []);
         _signers.PlanRemoval(_place);
         bool isNew = !files.IsSetUp || files.IsWritten;
+        _isBrief = !isNew && IsReadByPerson;
         if (files.IsSetUp)
         {
             ConfigUpdate update = BeginUpdate(files);
@@ -72,7 +80,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         string text = isNew
             ? "Created an encrypted cluster."
             : "This node is already in a cluster, and keeps its key ('serf reset' starts over).";
-        Finish(files, text, isJoin: false, memberCount: 1);
+        Finish(files, _isBrief ? "" : text, isJoin: false, memberCount: 1);
     }
 
     /// <summary>Makes this host a node of the cluster that the token is from, or keeps it one.</summary>
@@ -147,7 +155,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     private void WriteSigners(SetupFiles files, bool isNew)
     {
         bool isRoot = WillBeRoot;
-        _signers.Write(files, isRoot, hasNewRights: isNew || (isRoot && !RootMode.IsOn));
+        _signers.Write(files, isRoot, hasNewRights: isNew || (isRoot && !RootMode.IsOn), _isBrief);
     }
 
     private ConfigUpdate BeginUpdate(SetupFiles files)
@@ -311,6 +319,10 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         {
             context.Output.Write($"Changed: {string.Join(", ", changed.ConvertAll(static one => one.Key))}.\n");
         }
+        else if (_isBrief)
+        {
+            context.Output.Write("This node is already set up, and no setting has changed.\n");
+        }
 
         NameRemovals(_before!, after);
         if (agent is null || _needsRestart || !IsEncrypted(agent))
@@ -379,28 +391,22 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
 
         flags.Service.End(_place, context);
         AgentOptions options = files.LoadAsAgent(context);
-        _openNames.Report(_before, options.Config, WillBeRoot);
-        SharedQueues.Warn(_before, options.Config, context.Error);
-        if (SetupAddress.WarningOf(options) is { } warning)
+        _openNames.Report(_before, options.Config, WillBeRoot, _isBrief);
+        WarnOfSharedQueues(options.Config);
+        if (IsAddressNews(files) && SetupAddress.WarningOf(options) is { } warning)
         {
             context.Error.Write($"Warning: {warning}\n");
         }
 
+        bool isCurrent;
         using (RpcClient? agent = _before is null ? null : TryConnect(options))
         {
-            bool isCurrent = _before is not null && Apply(files, agent);
+            isCurrent = _before is not null && Apply(files, agent);
             _openNames.WarnOfEarlierReleases(agent);
             if (!_place.HasUnit)
             {
                 files.End();
-                context.Output.Write($"{written} Its address is {SetupAddress.Of(options)}.");
-                context.Output.Write(isCurrent ? " The agent is running.\n" : StartAdvice(agent));
-                if (isCurrent)
-                {
-                    WarnIfCutOff(agent!);
-                }
-
-                Hint.Write(context, ServiceFlags.BootAdvice(_place, context));
+                ReportWithoutService(options, written, agent, isCurrent);
                 return;
             }
 
@@ -415,16 +421,67 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
                 if (NodePlace.Manager(context).IsInside)
                 {
                     files.End();
-                    context.Output.Write($"{written} {ServiceManager.RestartsLater}\n");
+                    context.Output.Write($"{written} {ServiceManager.RestartsLater}\n".TrimStart());
                     return;
                 }
             }
         }
 
-        Await(files, options, written, isJoin, memberCount);
+        string result = Await(files, options, written, isJoin, memberCount);
+        if (!_isBrief || !isCurrent)
+        {
+            context.Output.Write(result);
+        }
     }
 
-    private void Await(SetupFiles files, AgentOptions options, string written, bool isJoin, int memberCount)
+    private bool IsAddressNews(SetupFiles files)
+    {
+        if (!_isBrief)
+        {
+            return true;
+        }
+
+        AgentConfig after = files.ReadDirectory();
+        Setting[] settings = [Settings.Bind, Settings.Interface, Settings.Advertise];
+        return !settings.All(setting => setting.IsSame(_before!, after));
+    }
+
+    // Of those that the node has had before, the agent and its reloads go on warning.
+    private void WarnOfSharedQueues(AgentConfig after)
+    {
+        List<AgentWarning> earlier = _before is null ? [] : SharedQueues.WarningsOf(_before);
+        foreach (AgentWarning warning in SharedQueues.WarningsOf(after).Except(earlier))
+        {
+            context.Error.Write(warning.Line + "\n");
+        }
+    }
+
+    /// <param name="isCurrent">The agent runs with the files as they are now.</param>
+    private void ReportWithoutService(AgentOptions options, string written, RpcClient? agent, bool isCurrent)
+    {
+        if (!_isBrief)
+        {
+            context.Output.Write($"{written} Its address is {SetupAddress.Of(options)}.");
+            context.Output.Write(isCurrent ? " The agent is running.\n" : StartAdvice(agent));
+        }
+        else if (!isCurrent)
+        {
+            context.Output.Write(StartAdvice(agent).TrimStart());
+        }
+
+        if (isCurrent)
+        {
+            WarnIfCutOff(agent!);
+        }
+
+        if (!_isBrief)
+        {
+            Hint.Write(context, ServiceFlags.BootAdvice(_place, context));
+        }
+    }
+
+    /// <returns>The line that says where the agent runs.</returns>
+    private string Await(SetupFiles files, AgentOptions options, string written, bool isJoin, int memberCount)
     {
         for (long end = Environment.TickCount64 + StartMillisecondsMax; Environment.TickCount64 < end;)
         {
@@ -436,10 +493,9 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
                 List<RpcMember> all = LiveMembers(agent);
                 string? name = agent.OwnName();
                 NodeAddress own = all.Find(one => one.Name.ToString() == name).Address.Canonical();
-                context.Output.Write(isJoin && all.Count > 1
+                return isJoin && all.Count > 1
                     ? $"Joined as {name}, on {own}. The cluster has {all.Count} members.\n"
-                    : $"{written} The agent is running on {own}.\n");
-                return;
+                    : $"{written} The agent is running on {own}.\n".TrimStart();
             }
 
             Thread.Sleep(PollMilliseconds);

@@ -81,7 +81,8 @@ internal sealed class OpenNameEdits(List<string> opened, List<string> closed, Cl
 
     /// <summary>Says what any member can start here, if the flags are about that or have changed it.</summary>
     /// <param name="before">The settings before a repeated setup; null for a new node.</param>
-    public void Report(AgentConfig? before, AgentConfig after, bool isRoot)
+    /// <param name="isBrief">Flags that have changed nothing are no news.</param>
+    public void Report(AgentConfig? before, AgentConfig after, bool isRoot, bool isBrief)
     {
         Signers earlier = new(before?.Get(Settings.Signers) ?? []);
         Signers signers = new(after.Get(Settings.Signers));
@@ -92,7 +93,8 @@ internal sealed class OpenNameEdits(List<string> opened, List<string> closed, Cl
 
         WarnOfSize(after, signers);
         List<string> handlers = OpenHandlersOf(after, signers);
-        bool isNews = before is null || opened.Count + closed.Count > 0
+        bool isAsked = isBrief ? !earlier.OpenNames.SequenceEqual(signers.OpenNames) : opened.Count + closed.Count > 0;
+        bool isNews = before is null || isAsked
             || handlers.Except(before.Get(Settings.EventHandlers)).Except(before.Get(Settings.EventWorkers)).Any();
         if (!isNews || signers.OpenNames.Count == 0)
         {

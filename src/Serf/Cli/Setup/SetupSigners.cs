@@ -102,7 +102,8 @@ internal sealed class SetupSigners(List<string> own, List<string> removed, CliCo
     /// <summary>Writes the files, and names everyone whom the node now allows, also through other files.</summary>
     /// <param name="isRoot">Whether the agent will run as root.</param>
     /// <param name="hasNewRights">The node is new, or runs as root from now on.</param>
-    public void Write(SetupFiles files, bool isRoot, bool hasNewRights)
+    /// <param name="isBrief">Flags that have changed nothing are no news.</param>
+    public void Write(SetupFiles files, bool isRoot, bool hasNewRights, bool isBrief)
     {
         Readmission readmission = new(files, context);
         List<string> admitted =
@@ -125,7 +126,10 @@ internal sealed class SetupSigners(List<string> own, List<string> removed, CliCo
         }
 
         // The list would bury a change that has nothing to do with it.
-        if (!hasNewRights && own.Count == 0 && removed.Count == 0)
+        bool isAsked = isBrief
+            ? _removals.Count > 0 || !own.TrueForAll(entry => files.Had(Signer.Of(entry).Key))
+            : own.Count + removed.Count > 0;
+        if (!hasNewRights && !isAsked)
         {
             return;
         }

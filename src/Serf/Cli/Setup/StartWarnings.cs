@@ -20,8 +20,12 @@ internal static class StartWarnings
         bool hasKey = Array.Exists(_keys, config.Has);
         List<NodePlace> places = NodePlace.Defaults(context).FindAll(static place => place.IsSetUp);
 
+        // Such a check starts no agent, and the files may be only a part of a node's configuration.
+        bool checksFiles = arguments is { IsCheck: true, ConfigPaths.Count: > 0 }
+            && !arguments.ConfigPaths.Any(ConfigFile.IsDirectory);
+
         // A host can have two nodes, the service and one of a user.
-        if (!places.Exists(place => arguments.ConfigPaths.Any(place.IsConfiguredBy)))
+        if (!checksFiles && !places.Exists(place => arguments.ConfigPaths.Any(place.IsConfiguredBy)))
         {
             places.ForEach(place => warnings.Add(new(
                 $"this agent does not use {ShellWord.Of(place.ConfigDirectory)}, which 'serf init' or 'serf join' "
