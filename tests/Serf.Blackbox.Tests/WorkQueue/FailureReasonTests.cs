@@ -26,7 +26,7 @@ public sealed class FailureReasonTests : BlackboxTest
         });
         Assert.Contains($"): {cause}\n", agent.Run("history", $"-id={id}"), StringComparison.Ordinal);
         string last = agent.Run("history", $"-id={id}", "-format=json");
-        Assert.Equal(cause, (string?)JsonNode.Parse(last)!["runs"]![0]!["last_line"]);
+        Assert.Equal(cause, (string?)JsonNode.Parse(last)!["results"]![0]!["last_line"]);
         Eventually.True("the agent prints it", Eventually.Patience, () => agent.Process.Error.Contains(cause, StringComparison.Ordinal));
     }
 

@@ -41,6 +41,12 @@ public sealed class WorkerErrorTests : StoredHandlerFixture, IDisposable
     }
 
     [Fact]
+    [Trait("Category", "Long")]
+    public void A_timeout_before_the_first_answer_asks_for_the_flush() => Assert.Equal(
+        "not finished within 3s: sent; does it flush its output after each line?",
+        Run("user,timeout:3s", "read -r line; echo sent >&2; read -r line", count: 1)[0].Summary);
+
+    [Fact]
     public void A_program_that_does_not_exist_is_named()
     {
         Configure([], "user=./missing -password secret");

@@ -22,6 +22,9 @@ internal sealed unsafe class ErrorRelay
     // What a part takes in memory beside its bytes.
     private const int PartOverhead = 64;
 
+    // Many handlers print a line for each event, and waking the thread costs more than writing that.
+    private const int GatherMilliseconds = 5;
+
     private readonly WorkerThread<byte[]> _thread;
     private readonly Action _onRoom;
     private int _size;
@@ -30,7 +33,12 @@ internal sealed unsafe class ErrorRelay
     public ErrorRelay(Action onRoom)
     {
         _onRoom = onRoom;
-        _thread = new("stderr", WriteAll) { IdleTimeout = TimeSpan.FromSeconds(10), StackSize = 256 * 1024 };
+        _thread = new("stderr", WriteAll)
+        {
+            IdleTimeout = TimeSpan.FromSeconds(10),
+            GatherTime = TimeSpan.FromMilliseconds(GatherMilliseconds),
+            StackSize = 256 * 1024,
+        };
     }
 
     /// <summary>Where the bytes go. Set before the first of them.</summary>
