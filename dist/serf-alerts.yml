@@ -102,7 +102,8 @@ groups:
     annotations:
       summary: "The jobs of queue {{ $labels.queue }} keep failing, and none succeeds"
       description: >-
-        Fix the cause, which 'serf top' shows. The jobs are retried by themselves, and the first success ends the alert.
+        Fix the cause, which 'serf top' shows. A persistent handler keeps its old code until you kill its processes.
+        The jobs are retried by themselves, and the first success ends the alert.
   - alert: SerfQueueHasNoWorker
     expr: >
       max by (job, queue) (serf_jobs{state="waiting"}) > 0

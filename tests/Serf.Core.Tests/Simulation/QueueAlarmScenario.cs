@@ -57,6 +57,8 @@ internal sealed class QueueAlarmScenario : AgentObserver
     /// <summary>A run that fails does so before the handler has read its job.</summary>
     public bool CannotStart { get; set; }
 
+    public string Failure { get; set; } = Crash;
+
     public double SuccessTime { get; set; } = 0.1;
 
     public double FailureTime { get; set; } = 0.05;
@@ -80,7 +82,7 @@ internal sealed class QueueAlarmScenario : AgentObserver
         }
 
         FailureCount++;
-        run.Failure = Crash;
+        run.Failure = Failure;
         run.HasNotStarted = CannotStart;
         run.Duration = TimeSpan.FromSeconds(FailureTime);
 

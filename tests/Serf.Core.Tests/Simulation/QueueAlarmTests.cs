@@ -64,6 +64,71 @@ public sealed class QueueAlarmTests
     }
 
     [Fact]
+    public void A_handler_that_cannot_start_stays_red_until_its_last_job_is_cancelled()
+    {
+        QueueAlarmScenario queue = new(workerCount: 1, isPersistent: true)
+        {
+            Fails = static _ => true,
+            CannotStart = true,
+        };
+        queue.Send(3);
+        queue.Await(30, Alarm.QueueFailing);
+
+        for (int count = 0; count < 3; count++)
+        {
+            queue.Stay(70, Alarm.QueueFailing);
+            Alarm alarm = QueueAlarmScenario.AlarmsOn(queue.Sender.Agent!)[0];
+            Assert.StartsWith("cannot start", alarm.Reason, StringComparison.Ordinal);
+            Assert.DoesNotContain("-cancel", alarm.Remedy, StringComparison.Ordinal);
+            ChangeOldestJob(queue, (jobs, job) => jobs.Cancel(job.Id, queue.Cluster.World.Now));
+        }
+
+        queue.Await(2);
+    }
+
+    [Theory]
+    [InlineData("signal: terminated")]
+    [InlineData("exit status 143: closing")]
+    public void Ending_the_processes_of_a_handler_twice_during_long_jobs_is_never_red(string failure)
+    {
+        QueueAlarmScenario queue = new(workerCount: 1, "retries:10,concurrency:3")
+        {
+            Failure = failure,
+            FailureTime = 3,
+            SuccessTime = 200,
+        };
+        queue.Fails = _ => queue.FailureCount < 6;
+        queue.Send(5);
+        queue.Stay(2);
+
+        queue.FailureTime = 18;
+
+        queue.Stay(650);
+        Assert.Equal((0, 6), (queue.OpenCount, queue.FailureCount));
+    }
+
+    [Theory]
+    [InlineData("signal: killed", 1, 30)]
+    [InlineData("signal: killed", 200, 30)]
+    [InlineData("signal: terminated", 1, 90)]
+    [InlineData("signal: terminated", 200, 90)]
+    public void A_handler_that_is_always_killed_is_red(string failure, int jobCount, double seconds)
+    {
+        QueueAlarmScenario queue = new(workerCount: 1, "retries:50,concurrency:3", isPersistent: true)
+        {
+            Fails = static _ => true,
+            Failure = failure,
+            FailureTime = 3,
+        };
+        queue.Send(jobCount);
+
+        queue.Await(seconds, Alarm.QueueFailing);
+        queue.Stay(120, Alarm.QueueFailing);
+        string remedy = QueueAlarmScenario.AlarmsOn(queue.Sender.Agent!)[0].Remedy;
+        Assert.Contains("keeps its old code until you kill its processes", remedy, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_bad_release_in_a_busy_queue_is_red_within_30_seconds()
     {
         QueueAlarmScenario queue = new(workerCount: 2, isPersistent: true)

@@ -82,7 +82,7 @@ internal static class QueueAlarms
         List<string> nodes = last.Node.Length > 0 ? [last.Node] : [];
         return new Alarm(Alarm.QueueFailing, name, text, last.Reason, nodes, last.Id.ToString())
         {
-            Remedy = Remedies.OfFailingJobs(last.Id),
+            Remedy = Remedies.OfFailingJobs(last),
         };
     }
 

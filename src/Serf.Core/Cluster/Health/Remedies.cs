@@ -2,8 +2,10 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.History;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Once;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
@@ -42,9 +44,18 @@ internal static class Remedies
         $"Mend the cause, and run: serf queue -retry-failed {Word(queue, "NAME")}    "
         + $"To discard them: serf queue -clear -state=failed {Word(queue, "NAME")}";
 
-    public static string OfFailingJobs(EventId last) =>
-        "Mend the cause. The jobs are retried by themselves, and the first success ends this alarm. "
-        + $"If only that job is bad: serf queue -cancel={last}";
+    public static string OfFailingJobs(JobFailure last)
+    {
+        // No job is to blame, and no process has old code.
+        if (FailureText.IsStartFailure(last.Reason))
+        {
+            return "Mend the handler. It is started again by itself, and the first success ends this alarm";
+        }
+
+        return "Mend the cause. A persistent handler keeps its old code until you kill its processes. "
+            + "The jobs are retried by themselves, and the first success ends this alarm. "
+            + $"If only that job is bad: serf queue -cancel={last.Id}";
+    }
 
     public static string OfQueueWithoutWorker(string queue) =>
         $"Start a worker. To discard the jobs instead: serf queue -clear {Word(queue, "NAME")}";

@@ -99,6 +99,13 @@ internal static class FailureText
     public static bool IsCutOff(FailureKind kind, TimeSpan duration) =>
         kind == FailureKind.Terminated || (kind == FailureKind.Interrupted && duration != default);
 
+    /// <summary>A job's process has got SIGTERM. Shells and the JVM exit with 143 after that signal.</summary>
+    public static bool IsTermination(string reason) =>
+        KindOf(reason) == FailureKind.Terminated || reason.StartsWith(Exit(143), StringComparison.Ordinal);
+
+    /// <summary>A job's reason says that its handler cannot start.</summary>
+    public static bool IsStartFailure(string reason) => reason.StartsWith(CannotStart, StringComparison.Ordinal);
+
     public static string StoppedBy(string signer) => StopPrefix + signer;
 
     public static string ReplacedBy(EventId newer) => $"{ReplacedPrefix}{newer} replaces it";

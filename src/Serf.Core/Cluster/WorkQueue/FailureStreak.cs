@@ -17,14 +17,25 @@ internal sealed class FailureStreak
     // The delays between so many failures of one job add up to more than the duration below.
     private const int SlowFailureCount = 5;
 
+    // A handler that gets SIGTERM more often without a success is killed by something else, such as earlyoom.
+    private const int RestartCountMax = 3;
+
     // Failures that are over sooner were a short outage, although the next success may be a long job away.
     private static readonly TimeSpan _durationMin = TimeSpan.FromSeconds(10);
+
+    // The processes of one restart end within this time.
+    private static readonly TimeSpan _restartDuration = TimeSpan.FromSeconds(2);
 
     private static readonly ByteString _cannotStart = ByteString.FromText(FailureText.CannotStart);
 
     private JobSet _jobs = [];
     private long _failureCount;
     private Instant _since;
+    private int _restartCount;
+    private Instant _restartedAt;
+
+    // The job of the last failure, if that was a handler which cannot start. It may have ended since.
+    private Job? _unstarted;
 
     /// <summary>
     /// The jobs keep failing. That holds until one succeeds or the failing ones are gone, however long they wait for
@@ -32,8 +43,8 @@ internal sealed class FailureStreak
     /// </summary>
     public bool IsLasting { get; private set; }
 
-    /// <summary>The job whose state has changed last; null if none fails.</summary>
-    public Job? Last => _jobs.MaxBy(static job => job.State.At);
+    /// <summary>The job whose state has changed last, or the last that could not start; null if none fails.</summary>
+    public Job? Last => _jobs.MaxBy(static job => job.State.At) ?? _unstarted;
 
     /// <summary>A job has a new state.</summary>
     /// <param name="before">The state that this node has known until now.</param>
@@ -52,11 +63,17 @@ internal sealed class FailureStreak
             return;
         }
 
-        if (_jobs.Count == 0)
+        if (count < SlowFailureCount && TryCountAsRestart(job.State, now))
+        {
+            return;
+        }
+
+        if (_failureCount == 0)
         {
             _since = now;
         }
 
+        _unstarted = CannotStart(job.State) ? job : null;
         _jobs.Add(job);
         _failureCount += count;
 
@@ -76,7 +93,20 @@ internal sealed class FailureStreak
     /// <summary>The job is no longer open.</summary>
     public void Forget(Job job)
     {
-        if (_jobs.Remove(job) && _jobs.Count == 0)
+        bool hasFailed = _jobs.Remove(job);
+
+        // A handler that cannot start is no fault of this job, and runs none of the others either.
+        if (_unstarted is not null)
+        {
+            if (job.Queue.Open.Count == 0)
+            {
+                End();
+            }
+
+            return;
+        }
+
+        if (hasFailed && _jobs.Count == 0)
         {
             End();
         }
@@ -92,19 +122,47 @@ internal sealed class FailureStreak
         }
 
         _failureCount = 0;
+        _restartCount = 0;
+        _unstarted = null;
         IsLasting = false;
     }
+
+    private static bool CannotStart(JobState state) =>
+        state.Phase == JobPhase.Waiting && state.Reason.Span.StartsWith(_cannotStart.Span);
 
     // Runs that an agent's end has interrupted do not count, or a restart of the workers would look like a fault.
     private static long FailuresBetween(JobState before, JobState after)
     {
         // A handler that cannot start uses a turn, but no attempt.
-        if (after.Phase == JobPhase.Waiting && after.Reason.Span.StartsWith(_cannotStart.Span))
+        if (CannotStart(after))
         {
             return Math.Max((long)after.Turn - before.Turn, 1);
         }
 
         // The count of failures alone jumps for a job that has called serf leave.
         return Math.Min(after.FailureCount - before.FailureCount, after.RunCount - before.RunCount);
+    }
+
+    // Users update a persistent handler by ending its processes, which fails all jobs that run there.
+    private bool TryCountAsRestart(JobState state, Instant now)
+    {
+        if (!FailureText.IsTermination(state.Reason.ToString()))
+        {
+            return false;
+        }
+
+        if (_restartCount > 0 && now <= _restartedAt + _restartDuration)
+        {
+            return true;
+        }
+
+        if (_restartCount == RestartCountMax)
+        {
+            return false;
+        }
+
+        _restartCount++;
+        _restartedAt = now;
+        return true;
     }
 }

@@ -65,7 +65,7 @@ internal static class TopQueues
             if (queue.Workers.FindAll(static one => one.Trouble == HandlerTrouble.Unanswered) is [_, ..] unanswered)
             {
                 yield return $"Queue {queue.Name}: the handler on {NamesOf(unanswered)} has not answered its first "
-                    + "job. Does it hang, or not flush its output after each line?";
+                    + "job. Does it hang, or not flush its output after each line? After a mend, kill its process";
             }
 
             if (queue.Workers.FindAll(static one => one.IsSilent) is [_, ..] silent)

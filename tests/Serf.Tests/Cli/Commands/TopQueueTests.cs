@@ -54,7 +54,9 @@ public sealed class TopQueueTests
     {
         TopState state = State(Queue(waiting: 5, failed: 0, _worker with { Trouble = HandlerTrouble.Unanswered }));
 
-        Assert.Matches("the handler on web2 has not answered .* flush its output", string.Join(' ', Screen(state)));
+        Assert.Matches(
+            "the handler on web2 has not answered .* flush its output .* kill +its +process",
+            string.Join(' ', Screen(state)));
         Assert.True(state.IsOk);
     }
 
