@@ -11,9 +11,9 @@ internal static class HandlerText
     private const int LineSizeMax = 512;
 
     /// <summary>The last line that is not empty and no part of a stack trace, up to a limit.</summary>
-    public static ReadOnlySpan<byte> LastLine(ReadOnlySpan<byte> output)
+    public static ReadOnlySpan<byte> LastLine(ReadOnlySpan<byte> output, bool isSuccess = false)
     {
-        ReadOnlySpan<byte> text = StackTraces.Trim(output).Trim(" \t\r\n"u8);
+        ReadOnlySpan<byte> text = StackTraces.Trim(output, isSuccess).Trim(" \t\r\n"u8);
         ReadOnlySpan<byte> line = text[(text.LastIndexOf((byte)'\n') + 1)..];
         return line[..Math.Min(line.Length, LineSizeMax)];
     }

@@ -125,6 +125,11 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
         RpcJob job = list.Jobs is [{ } found] ? found : throw Absent($"there is no job {id}", list.NotReadyReason);
         using JsonWriter json = new(isIndented: true);
         context.Output.Write((isJson ? Write(json, job).ToString() : QueueText.Details(job, Now)) + "\n");
+        if (!isJson && job is { AttemptCount: > 0, Reason.IsEmpty: false })
+        {
+            Hint.Write(context, $"to see the output of its runs, run: serf history -id={job.Id}");
+        }
+
         return Conclude(list.NotReadyReason);
     }
 

@@ -190,7 +190,8 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             string attempt = result.Attempt > 1 ? $", run {result.Attempt}" : "";
             string signer = report.Signer.Length > 0 ? $", signed by {report.Signer}" : "";
             signer += result.RetrySigner.Length > 0 ? $", retry signed by {result.RetrySigner}" : "";
-            string last = ByteText.FromBytes(HandlerText.LastLine(ByteText.ToBytes(OutputText.Plain(result.Output))));
+            string last = ByteText.FromBytes(
+                HandlerText.LastLine(ByteText.ToBytes(OutputText.Plain(result.Output)), result.IsSuccess));
             string text = last.Length > 0 ? $": {last}" : "";
             string command = result.Command.Length > 0 ? $" ({result.Command})" : "";
             if (result.IsVerdict)

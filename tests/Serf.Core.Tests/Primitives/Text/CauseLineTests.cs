@@ -1,3 +1,5 @@
+using System;
+using System.Linq;
 using Serf.Primitives.Text;
 using Xunit;
 
@@ -5,6 +7,31 @@ namespace Serf.Core.Tests.Primitives.Text;
 
 public sealed class CauseLineTests
 {
+    private const string Traceback = "Traceback (most recent call last):\n  File \"w.py\", line 2, in f\n    g()\n    ~^^\n";
+
+    [Theory]
+    [InlineData(Traceback + "RuntimeError: db down\nDETAIL: second line\nHINT: third\n", "RuntimeError: db down")]
+    [InlineData(Traceback + "KeyError: 'to'\r\nshutting down\r\n", "KeyError: 'to'")]
+    [InlineData(Traceback + "app.models.NotFound\nshutting down\n", "app.models.NotFound")]
+    [InlineData(Traceback + "KeyError: 1\n\nDuring handling of it:\n\n" + Traceback + "OSError: a\n  b\n", "OSError: a")]
+    [InlineData("ne 1\n  File \"w.py\", line 2\n    x(\n     ^\nSyntaxError: open\nbye\n", "SyntaxError: open")]
+    [InlineData(Traceback + "KeyError: 1\nTypeError: no y\n    at f (w.js:1:9)\n", "TypeError: no y")]
+    [InlineData(Traceback + "that was the stack\nno room\n", "no room")]
+    [InlineData(Traceback, "g()")]
+    public void The_first_line_of_a_Python_exception_counts(string output, string line) => Assert.Equal(line, CauseLine.Of(output));
+
+    [Fact]
+    public void A_success_keeps_its_last_line_after_an_exception() =>
+        Assert.EndsWith("\nsent", StackTraces.Trim(Traceback + "KeyError: 1\nsent\n", isSuccess: true), StringComparison.Ordinal);
+
+    [Fact]
+    public void An_exception_that_the_program_has_long_survived_is_no_cause()
+    {
+        string work = string.Concat(Enumerable.Repeat("working\n", 30));
+
+        Assert.Equal("no room", CauseLine.Of($"{Traceback}KeyError: 1\n{work}no room\n"));
+    }
+
     [Theory]
     [InlineData("", "")]
     [InlineData("error: trying again\n  no room\r\n\n", "no room")]
