@@ -1,4 +1,5 @@
 using System;
+using System.Text.Json.Nodes;
 using Serf.Blackbox.Commands;
 using Serf.Blackbox.Harness;
 using Xunit;
@@ -15,6 +16,8 @@ public sealed class QueuePageTests : CommandCluster
         Agent web = Node("web", null, "-event-handler=one:mail,fatal:65=echo no such user; exit 65");
         Agent controlled = Node("ops", web, Setting("\"http_control\": true"));
         Array.ForEach(["a", "b"], payload => web.Cli("event", "-wait", "mail", payload));
+        string id = (string)JsonNode.Parse(web.Run("queue", "-list", "-format=json"))!["jobs"]![0]!["id"]!;
+        Assert.Contains($"serf history -id={id}\n", web.Cli("queue", $"-id={id}").Error, StringComparison.Ordinal);
         web.Run("queue", "-drain");
         web.Run("event", "mail", "later");
         Browser browser = Keep(new Browser(PathOf("browser")));
@@ -42,6 +45,7 @@ public sealed class QueuePageTests : CommandCluster
         browser.Click("#yes");
         browser.AwaitText("header:not(.alarm)", "No failed rollout");
         browser.AwaitText("#jobs", "None.");
+        browser.AwaitText("#timeline", "mail later\ncancelled");
         Assert.Empty(browser.Surprises);
     }
 
@@ -97,6 +101,58 @@ public sealed class QueuePageTests : CommandCluster
         browser.AwaitText("header:not(.alarm)", "No failed rollout");
         Assert.Empty(browser.Surprises);
         Assert.Equal(1, (int)browser.Evaluate("document.querySelectorAll('script, img').length")!);
+    }
+
+    [Fact]
+    public void A_handler_that_has_not_answered_is_yellow_in_the_headline()
+    {
+        Require.Browser();
+        string worker = Write("worker.sh", $"while read -r job; do {Await("go")}; echo ok; done");
+        Agent web = Node("web", null, $"-event-worker=one:mail=sh {worker}");
+        web.Run("event", "mail", "a");
+        Browser browser = Keep(new Browser(PathOf("browser"), width: 360));
+
+        OpenQueue(browser, web);
+        browser.AwaitText("header.warned #stalls", "Queue mail: the handler on web has not answered its first job");
+        Assert.Equal("The only member is alive", browser.Text("#verdict"));
+        Assert.True((bool)browser.Evaluate("""
+            [...document.querySelectorAll('#queue-list .figures > *')].every(it => it.clientWidth >= 70)
+            """)!);
+
+        Write("go", "");
+        browser.AwaitText("header:not(.warned) #verdict.good", "The only member is alive");
+        Assert.Empty(browser.Surprises);
+    }
+
+    [Fact]
+    public void A_followed_event_shows_the_exception_and_no_part_of_its_stack()
+    {
+        Require.Browser();
+        string script = Write("throw.sh", $"""
+            echo begun; {Await("go")}
+            echo 'TypeError: no address'
+            for line in $(seq 30); do echo "    at send (/srv/application/mail.js:$line:1)"; done
+            exit 1
+            """);
+        Agent web = Node("web", null);
+        Agent other = Node("other", web, $"-event-handler=user:mail=sh {script}");
+        Browser browser = Keep(new Browser(PathOf("browser")));
+        browser.Open($"http://{web.Address}:{HttpPort.Port}/");
+        browser.AwaitText("#verdict", "All 2 members alive");
+        other.Run("event", "mail", "a");
+        browser.AwaitText("#timeline", "mail a");
+        browser.Click("#timeline button");
+        browser.AwaitText("#screens", "begun");
+        browser.Evaluate("""
+            window.shown = '';
+            new MutationObserver(() => shown += results.textContent).observe(results, { childList: true });
+            """);
+
+        Write("go", "");
+
+        browser.AwaitText("#results pre", "TypeError: no address");
+        Assert.DoesNotContain("mail.js", (string)browser.Evaluate("shown")!, StringComparison.Ordinal);
+        Assert.Empty(browser.Surprises);
     }
 
     [Fact]
