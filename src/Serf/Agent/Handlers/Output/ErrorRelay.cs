@@ -11,7 +11,8 @@ namespace Serf.Agent.Handlers.Output;
 /// Copies the stderr of persistent handlers to that of the agent. A thread of its own writes, because a terminal or a
 /// log collector may stall. Handler thread only; only <see cref="Finish"/> blocks.
 /// </summary>
-internal sealed unsafe class ErrorRelay
+/// <param name="onRoom">Called on the writing thread when <see cref="IsFull"/> may have become false.</param>
+internal sealed unsafe class ErrorRelay(Action onRoom)
 {
     // At this backlog the handlers have to wait, as they would if they wrote themselves.
     private const int FullSize = 256 * 1024;
@@ -25,21 +26,9 @@ internal sealed unsafe class ErrorRelay
     // Many handlers print a line for each event, and waking the thread costs more than writing that.
     private const int GatherMilliseconds = 5;
 
-    private readonly WorkerThread<byte[]> _thread;
-    private readonly Action _onRoom;
+    // Created for the first bytes, because it holds two descriptors that most agents never need.
+    private WorkerThread<byte[]>? _thread;
     private int _size;
-
-    /// <param name="onRoom">Called on the writing thread when <see cref="IsFull"/> may have become false.</param>
-    public ErrorRelay(Action onRoom)
-    {
-        _onRoom = onRoom;
-        _thread = new("stderr", WriteAll)
-        {
-            IdleTimeout = TimeSpan.FromSeconds(10),
-            GatherTime = TimeSpan.FromMilliseconds(GatherMilliseconds),
-            StackSize = 256 * 1024,
-        };
-    }
 
     /// <summary>Where the bytes go. Set before the first of them.</summary>
     public int Descriptor { get; set; } = DescriptorStream.StandardError;
@@ -56,12 +45,18 @@ internal sealed unsafe class ErrorRelay
         }
 
         Interlocked.Add(ref _size, part.Length + PartOverhead);
+        _thread ??= new("stderr", WriteAll)
+        {
+            IdleTimeout = TimeSpan.FromSeconds(10),
+            GatherTime = TimeSpan.FromMilliseconds(GatherMilliseconds),
+            StackSize = 256 * 1024,
+        };
         _thread.Add(part);
         return true;
     }
 
     /// <summary>Waits until all is written, for a limited time.</summary>
-    public void Finish() => _ = _thread.Flush(TimeSpan.FromMilliseconds(Limits.ConsoleFlushMillisecondsMax));
+    public void Finish() => _ = _thread?.Flush(TimeSpan.FromMilliseconds(Limits.ConsoleFlushMillisecondsMax));
 
     private Instant WriteAll(List<byte[]> parts)
     {
@@ -75,7 +70,7 @@ internal sealed unsafe class ErrorRelay
         int sizeBefore = Interlocked.Add(ref _size, -size) + size;
         if (sizeBefore >= FullSize)
         {
-            _onRoom();
+            onRoom();
         }
 
         return Instant.Never;
