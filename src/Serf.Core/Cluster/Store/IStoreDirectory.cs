@@ -35,6 +35,19 @@ internal interface IStoreDirectory : IStateDirectory
     /// <summary>Makes everything written to the file so far survive a power failure.</summary>
     string? Sync(string file);
 
+    /// <summary>Like <see cref="IStateDirectory.Replace"/>, for a file that is too large for memory.</summary>
+    /// <param name="pieces">It may be enumerated again. Each piece is valid until the next one is read.</param>
+    string? ReplaceInPieces(string file, IEnumerable<ReadOnlyMemory<byte>> pieces)
+    {
+        using ByteBuffer content = new();
+        foreach (ReadOnlyMemory<byte> piece in pieces)
+        {
+            content.Write(piece.Span);
+        }
+
+        return Replace(file, content.Written);
+    }
+
     byte[]? IStateDirectory.ReadAll(string file, int sizeMax)
     {
         if (StoreSalvage.Find(this, file) is not { } found)

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Linux.Interop;
 
 namespace Serf.Agent.Files;
@@ -13,8 +14,10 @@ internal static class AtomicFile
     /// crash. Only the owner can read a new file. An existing file keeps its mode and owner. A link stays,
     /// and its target is replaced. A device, a pipe or a file that cannot be replaced is written to directly.
     /// </summary>
+    /// <param name="rest">Pieces that follow the content. They may be enumerated twice.</param>
     /// <returns>0, or the error number.</returns>
-    public static int WriteOrErrno(string path, ReadOnlySpan<byte> content)
+    public static int WriteOrErrno(
+        string path, ReadOnlySpan<byte> content, IEnumerable<ReadOnlyMemory<byte>>? rest = null)
     {
         string target = Libc.TargetOf(path);
         bool exists = Libc.TryStat(target, out FileStat old);
@@ -22,13 +25,13 @@ internal static class AtomicFile
         int error = 0;
         if (!mustOverwrite)
         {
-            int descriptor = Replace(target, ".new", exists ? old : null, content, out _);
+            int descriptor = Replace(target, ".new", exists ? old : null, content, out _, rest: rest);
             error = Math.Max(-descriptor, 0);
             _ = error == 0 ? Libc.CloseDescriptor(descriptor) : 0;
             mustOverwrite = exists && (IsIrreplaceable(error) || error == Libc.ErrorExists);
         }
 
-        return mustOverwrite ? Overwrite(target, content) : error;
+        return mustOverwrite ? Overwrite(target, content, rest) : error;
     }
 
     /// <returns>Null, or <c>open PATH: REASON</c>.</returns>
@@ -42,10 +45,11 @@ internal static class AtomicFile
     /// <param name="old">The file whose mode and owner are copied; null if there is none.</param>
     /// <param name="step">The last step attempted; after an error, the step that failed.</param>
     /// <param name="watcher">Called after each step, where tests simulate a crash.</param>
+    /// <param name="rest">Pieces that follow the content.</param>
     /// <returns>The new file, open for appending, or the negated error number.</returns>
     internal static int Replace(
         string target, string suffix, FileStat? old, ReadOnlySpan<byte> content, out string step,
-        Action<string>? watcher = null)
+        Action<string>? watcher = null, IEnumerable<ReadOnlyMemory<byte>>? rest = null)
     {
         string fresh = target + suffix;
         step = "open";
@@ -64,7 +68,7 @@ internal static class AtomicFile
         }
 
         step = "write";
-        int error = Libc.WriteAll(descriptor, content, out _);
+        int error = Write(descriptor, content, rest, out _);
         if (error == 0)
         {
             watcher?.Invoke(step);
@@ -99,7 +103,8 @@ internal static class AtomicFile
         error is Libc.ErrorBusy or Libc.ErrorAccess or Libc.ErrorNotPermitted or Libc.ErrorReadOnly;
 
     /// <summary>Writes the content into the existing file. Does not wait for the reader of a pipe.</summary>
-    internal static int Overwrite(string target, ReadOnlySpan<byte> content)
+    internal static int Overwrite(
+        string target, ReadOnlySpan<byte> content, IEnumerable<ReadOnlyMemory<byte>>? rest = null)
     {
         int descriptor = Libc.OpenFile(target, Libc.OpenWriteOnly | Libc.OpenNonBlocking);
         if (descriptor < 0)
@@ -108,10 +113,32 @@ internal static class AtomicFile
         }
 
         bool isRegular = Libc.TryStat(descriptor, out FileStat stat) && stat.IsRegular;
-        int error = Libc.WriteAll(descriptor, content, out _);
-        error = error != 0 || !isRegular ? error : Libc.CutFile(descriptor, content.Length);
+        int error = Write(descriptor, content, rest, out long size);
+        error = error != 0 || !isRegular ? error : Libc.CutFile(descriptor, size);
         error = error != 0 || !isRegular ? error : Libc.SyncFile(descriptor);
         _ = Libc.CloseDescriptor(descriptor);
         return error;
+    }
+
+    private static int Write(
+        int descriptor, ReadOnlySpan<byte> content, IEnumerable<ReadOnlyMemory<byte>>? rest, out long size)
+    {
+        int error = Libc.WriteAll(descriptor, content, out size);
+        if (error != 0 || rest is null)
+        {
+            return error;
+        }
+
+        foreach (ReadOnlyMemory<byte> piece in rest)
+        {
+            error = Libc.WriteAll(descriptor, piece.Span, out long written);
+            size += written;
+            if (error != 0)
+            {
+                return error;
+            }
+        }
+
+        return 0;
     }
 }

@@ -140,6 +140,13 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
         return AtomicFile.Error(PathOf(file), error);
     }
 
+    public string? ReplaceInPieces(string file, IEnumerable<ReadOnlyMemory<byte>> pieces)
+    {
+        Close(file);
+        int error = RecordRoom(AtomicFile.WriteOrErrno(PathOf(file), [], pieces));
+        return AtomicFile.Error(PathOf(file), error);
+    }
+
     public string? Truncate(string file, long size)
     {
         int error = Open(file, out int descriptor);

@@ -36,6 +36,17 @@ public sealed class AtomicFileTests : IDisposable
     }
 
     [Fact]
+    public void Pieces_follow_the_content_also_in_a_file_that_is_overwritten()
+    {
+        ReadOnlyMemory<byte>[] pieces = ["b"u8.ToArray(), Array.Empty<byte>(), "cd"u8.ToArray()];
+        Assert.Equal(0, AtomicFile.WriteOrErrno(Target, "longer "u8, pieces));
+        Assert.Equal("keys\nlonger bcd", Output("ls; cat keys"));
+
+        Assert.Equal(0, AtomicFile.Overwrite(Target, "a"u8, pieces));
+        Assert.Equal("abcd", File.ReadAllText(Target));
+    }
+
+    [Fact]
     public void A_link_to_nothing_is_replaced_by_a_file()
     {
         File.CreateSymbolicLink(Target, Path.Combine(_folder, "nowhere"));
