@@ -18,21 +18,16 @@ internal sealed class Job
         Comparer<Job>.Create(static (left, right) => EventId.Compare(left.Id, right.Id));
 
     public static readonly Comparer<Job> ByExpiry = Comparer<Job>.Create(static (left, right) =>
-        left.ExpiresAt != right.ExpiresAt
-            ? left.ExpiresAt.CompareTo(right.ExpiresAt)
-            : ById.Compare(left, right));
+    {
+        int order = left.ExpiresAt.CompareTo(right.ExpiresAt);
+        return order != 0 ? order : ById.Compare(left, right);
+    });
 
-    private PackedEvent _packed;
     private Details? _details;
 
     public Job(UserEvent userEvent, JobQueue queue, JobArrival arrival)
     {
-        _packed = queue.Pages.Add(userEvent, arrival);
-        if (userEvent.ExpiresAt < long.MaxValue)
-        {
-            _details = new Details { ExpiresAt = userEvent.ExpiresAt };
-        }
-
+        Packed = queue.Pages.Pack(userEvent, arrival, userEvent.ExpiresAt);
         KeepAdmissionOf(userEvent);
     }
 
@@ -44,57 +39,59 @@ internal sealed class Job
     }
 
     /// <summary>As other nodes know it.</summary>
-    public EventId Id => _packed.Id;
+    public EventId Id => Packed.Id;
 
-    public PackedEvent Packed => _packed;
+    /// <summary><see cref="EventPages"/> may move it to another page.</summary>
+    public PackedEvent Packed { get; set; }
 
     /// <summary>Each call makes a new object, so a search uses the other properties.</summary>
+    /// <remarks>The job must not be in the table while this is set. See <see cref="JobTable.SetEvent"/>.</remarks>
     public UserEvent Event
     {
         get
         {
-            UserEvent userEvent = _packed.Unpack();
+            UserEvent userEvent = Packed.Unpack();
             userEvent.Admission = _details?.Admission ?? userEvent.Admission;
             return userEvent;
         }
 
         set
         {
-            _packed = Queue.Pages.Add(value, _packed.Arrival);
+            Packed = Queue.Pages.Pack(value, Packed.Arrival, ExpiresAt);
             KeepAdmissionOf(value);
         }
     }
 
     /// <inheritdoc cref="UserEvent.Target"/>
-    public EventTarget? Target => _packed.Page.Template.Target;
+    public EventTarget? Target => Template.Target;
 
     /// <inheritdoc cref="UserEvent.Files"/>
-    public EventFiles? Files => _packed.Page.Template.Files;
+    public EventFiles? Files => Template.Files;
 
-    public bool IsSigned => _packed.Page.Template.Signature is not null;
+    public bool IsSigned => Template.Signature is not null;
 
     /// <summary>See <see cref="EventOrigin.Lifetime"/>.</summary>
-    public TimeSpan Lifetime => TimeSpan.FromSeconds(_packed.Page.Template.Origin.Lifetime);
+    public TimeSpan Lifetime => TimeSpan.FromSeconds(Packed.Lifetime);
 
-    public JobQueue Queue => _packed.Page.Queue;
+    public JobQueue Queue => Packed.Page.Template.Queue;
 
     public JobState State
     {
         get => _details?.State ?? JobState.New;
-        set => DetailsFor(value.Turn > 0)?.State = value;
+        set => DetailsFor(value.Turn > 0)?.State = value.AwaitsRetry ? Queue.Failures.Share(value) : value;
     }
 
     /// <inheritdoc cref="UserEvent.ExpiresAt"/>
-    public long ExpiresAt => _details?.ExpiresAt ?? long.MaxValue;
+    public long ExpiresAt => Packed.ExpiresAt;
 
     /// <summary>See <see cref="JobArrival.AcceptedAt"/>.</summary>
-    public long AcceptedAt => _packed.Arrival.AcceptedAt;
+    public long AcceptedAt => Packed.Arrival.AcceptedAt;
 
     /// <summary>See <see cref="JobArrival.CameAt"/>.</summary>
-    public Instant CameAt => _packed.Arrival.CameAt;
+    public Instant CameAt => Packed.Arrival.CameAt;
 
     /// <summary>See <see cref="JobArrival.AddedAt"/>.</summary>
-    public Instant AddedAt => _packed.Arrival.AddedAt;
+    public Instant AddedAt => Packed.Arrival.AddedAt;
 
     /// <summary>Since when its expiry is in doubt. See <see cref="JobDoubt"/>.</summary>
     public Instant LateSince
@@ -104,10 +101,10 @@ internal sealed class Job
     }
 
     /// <summary>See <see cref="EventOrigin.Sender"/>.</summary>
-    public uint Sender => _packed.Page.Template.Origin.Sender;
+    public uint Sender => Template.Origin.Sender;
 
     /// <summary>The bytes that it counts for.</summary>
-    public int Size => JobOverhead + _packed.Size;
+    public int Size => JobOverhead + Packed.Size;
 
     /// <summary>The handler of this node that has the job.</summary>
     public JobConsumer? Holder
@@ -153,6 +150,8 @@ internal sealed class Job
         set => DetailsFor(value)?.AwaitsNotification = value;
     }
 
+    private UserEvent Template => Packed.Page.Template.Event;
+
     /// <inheritdoc cref="SignatureGate.AdmitJob"/>
     public UserEvent Admit(NodeContext node, RetryRequest retry)
     {
@@ -162,15 +161,12 @@ internal sealed class Job
         return admitted;
     }
 
-    /// <inheritdoc cref="EventPages.AddAlone"/>
-    public void LeavePage() => _packed = Queue.Pages.AddAlone(Event, _packed.Arrival);
-
     public void SetAdmission(Admission? admission) => DetailsFor(admission is not null)?.Admission = admission;
 
     private void KeepAdmissionOf(UserEvent userEvent) =>
         SetAdmission(PackedEvent.KeepsAdmissionOf(userEvent) ? null : userEvent.Admission);
 
-    private Details? DetailsFor(bool isNeeded) => isNeeded ? _details ??= new() : _details;
+    private Details? DetailsFor(bool isNeeded) => isNeeded ? _details ??= new() { AskAt = AddedAt } : _details;
 
     /// <summary>What most waiting jobs lack.</summary>
     private sealed class Details
@@ -187,9 +183,7 @@ internal sealed class Job
 
         public bool AwaitsNotification { get; set; }
 
-        public Instant? AskAt { get; set; }
-
-        public long ExpiresAt { get; init; } = long.MaxValue;
+        public Instant AskAt { get; set; }
 
         public JobState? State { get; set; }
 

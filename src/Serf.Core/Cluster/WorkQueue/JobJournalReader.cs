@@ -243,7 +243,7 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, Unhandl
         EventId id = userEvent.Id;
         if (table.Find(id) is { } known)
         {
-            known.Event = userEvent;
+            JobTable.SetEvent(known, userEvent);
         }
         else if (JobClassifier.CanBeJob(userEvent) // Releases before 1.18 record a command like any other event.
             && !table.Completions.Contains(id) && table.QueueOf(userEvent.Name) is { } queue)

@@ -68,6 +68,8 @@ internal sealed class JobQueue(ByteString name)
 
     public EventPages Pages => field ??= new(this);
 
+    public RecentFailures Failures => field ??= new();
+
     public WorkerBackoff Backoff { get; } = new();
 
     public FailureStreak Streak { get; } = new();

@@ -13,6 +13,9 @@ internal sealed class JobSet : IReadOnlyCollection<Job>
 {
     private const int PageSize = 128;
 
+    // A smaller page would shrink and grow with each job of a short queue.
+    private const int CapacityMin = 8;
+
     // None is empty.
     private readonly List<List<Job>> _pages = [];
 
@@ -59,10 +62,16 @@ internal sealed class JobSet : IReadOnlyCollection<Job>
             return false;
         }
 
-        _pages[page].RemoveAt(index);
-        if (_pages[page].Count == 0)
+        List<Job> jobs = _pages[page];
+        jobs.RemoveAt(index);
+        if (jobs.Count == 0)
         {
             _pages.RemoveAt(page);
+        }
+        else if (jobs.Capacity > CapacityMin && jobs.Count <= jobs.Capacity / 4)
+        {
+            // Otherwise a job that stays behind would keep the room of all its neighbors.
+            jobs.Capacity /= 2;
         }
 
         Count--;

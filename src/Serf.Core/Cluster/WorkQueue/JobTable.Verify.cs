@@ -61,6 +61,7 @@ internal sealed partial class JobTable
         Invariant.Holds(runningCount == queue.Running.Count, "only running jobs are listed as running");
         Invariant.Holds(queue.RetryingCount == queue.Open.Count(static job => job.State.AwaitsRetry));
         Invariant.Holds(queue.Size == totals.Size - sizeBefore, "the size of a queue is that of its jobs");
+        queue.Pages.Verify();
     }
 
     private void VerifyJob(Job job, JobQueue queue, Totals totals)

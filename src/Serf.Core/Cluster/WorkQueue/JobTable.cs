@@ -139,10 +139,15 @@ internal sealed partial class JobTable(long room)
         job.State = state;
         Count(job, isAdded: true, moves);
         Journal?.WriteState(job);
-        if (state.Phase == JobPhase.Failed)
-        {
-            job.LeavePage();
-        }
+    }
+
+    /// <summary>Replaces the event of a job with another copy of it.</summary>
+    public static void SetEvent(Job job, UserEvent userEvent)
+    {
+        PackedEvent old = job.Packed;
+        job.Event = userEvent;
+        job.Queue.Pages.Keep(job.Packed);
+        job.Queue.Pages.Release(old);
     }
 
     /// <summary>Records a final completion.</summary>
@@ -256,6 +261,7 @@ internal sealed partial class JobTable(long room)
         bool isNew = _jobs.Add(job);
         Invariant.Holds(isNew, "each job has its own ID");
         Count(job, isAdded: true, moves: true);
+        job.Queue.Pages.Keep(job.Packed);
         _keys?.AddOpen(job);
     }
 
@@ -267,10 +273,7 @@ internal sealed partial class JobTable(long room)
         Count(job, isAdded: false, moves: true);
         _keys?.RemoveOpen(job);
         job.Queue.Streak.Forget(job);
-        if (job.Queue.Open.Count == 0)
-        {
-            job.Queue.Pages.Close();
-        }
+        job.Queue.Pages.Release(job.Packed);
     }
 
     /// <param name="moves">The job also enters or leaves its sorted set.</param>

@@ -77,6 +77,7 @@ internal sealed class KeyIndex
         if (_open.GetValueOrDefault(job.Id.Hash) == job)
         {
             _open.Remove(job.Id.Hash);
+            _open.TrimIfSparse();
         }
     }
 

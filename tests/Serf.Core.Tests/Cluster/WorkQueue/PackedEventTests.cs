@@ -27,13 +27,18 @@ public sealed class PackedEventTests
         ];
         Signer signer = Signer.Of("ci:" + Convert.ToBase64String(Convert.FromHexString(PublicKey)));
         Random random = new(1);
-        JobQueue queue = new(_name);
+        JobTable table = new(Limits.JobRoomMax);
+        JobQueue queue = table.QueueOf(_name)!;
         for (ulong time = 1; time < 5000; time++)
         {
             UserEvent sent = new(time, names[random.Next(names.Length)], IsRare() ? null : [(byte)time], IsRare())
             {
                 Sender = ByteString.FromText(IsRare() ? "a" : "b"),
-                Origin = new EventOrigin(Sender: 7, (long)time, time - 1, Lifetime: IsRare() ? 60U : 0),
+                Origin = new EventOrigin(Sender: 7, (long)time, time - 1, Lifetime: IsRare() ? (uint)time : 0)
+                {
+                    FirstTime = IsRare() ? time + 1 : 0,
+                    Class = IsRare() ? EventClass.Job : EventClass.Unknown,
+                },
                 AcceptedAt = IsRare() ? (long)time : 0,
                 Position = time,
             };
@@ -44,16 +49,17 @@ public sealed class PackedEventTests
 
             JobArrival arrival = new((long)time, IsRare() ? Instant.LongAgo : new Instant(5), new Instant(random.Next()));
             Job job = new(sent, queue, arrival);
-            if (IsRare())
-            {
-                job.LeavePage();
-            }
+            table.Link(job);
 
             Assert.Equal(arrival, job.Packed.Arrival);
             Assert.Equal(FactsOf(sent), FactsOf(job.Event));
             Assert.Equal(
                 ($"{sent.Target}", sent.Signature is not null, sent.ExpiresAt), ($"{job.Target}", job.IsSigned, job.ExpiresAt));
+            Assert.Equal(TimeSpan.FromSeconds(sent.Origin.Lifetime), job.Lifetime);
+            Assert.Equal(Job.JobOverhead + sent.WireName.Length + (sent.Payload?.Length ?? 0), job.Size);
         }
+
+        table.Verify();
 
         bool IsRare() => random.Next(8) == 0;
     }
