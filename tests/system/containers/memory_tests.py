@@ -1,4 +1,5 @@
 """An agent with no more memory than the Kubernetes manifests request."""
+import contextlib
 import json
 import re
 import tempfile
@@ -11,10 +12,25 @@ from harness import Failure, wait_for
 from image_tests import start
 
 LIMIT_MIB = 96
-PAYLOAD_SIZE = 60
-# A queue with the default room holds more. An earlier refusal has another cause.
-JOB_COUNT_MIN = 150_000
+# A queue with the default room holds more bytes of jobs. An earlier refusal has another cause.
+QUEUE_SIZE_MIN = 30_500_000
+# What a job counts for beside its payload, with its name.
+JOB_OVERHEAD = 145
 TRANSFER_SECONDS = 300
+
+# Twice the room of a queue passes through it, and each seventh mail is deferred.
+MAIL_COUNT = 32_000
+DEFERRED_COUNT = MAIL_COUNT // 7
+MAILS = f"""awk 'BEGIN {{
+    for (n = 1; n <= {MAIL_COUNT}; n++) printf "%s %2000d\\n", (n % 7 ? "fast" : "slow"), n
+}}'"""
+# A worker that fails more often in a row backs off, and the test would take hours.
+MAILER = """awk '{
+    match($0, /"id":"[^"]*/)
+    failures = (index($0, "slow ") && failures < 20) ? failures + 1 : 0
+    print substr($0, RSTART + 6, RLENGTH - 6), (failures ? "error 451 try again later" : "ok")
+    fflush()
+}'"""
 
 
 def check_requests() -> None:
@@ -41,32 +57,32 @@ def check_running() -> None:
         raise Failure(f"the sidecar has ended with code {inspect('sidecar', '.State.ExitCode')}")
 
 
-def count_waiting(container: str) -> int:
+def count_open(container: str) -> int:
     check_running()
     queues = json.loads(podman("exec", container, "serf", "queue", "-format=json"))["queues"]
-    return sum(queue["waiting"] for queue in queues)
+    return sum(queue["waiting"] + queue["running"] for queue in queues)
 
 
-def is_full() -> bool:
+def is_full(payload_size: int) -> bool:
     check_running()
-    result = attempt("podman", "exec", "sender", "serf", "event", "mail", "0" * PAYLOAD_SIZE)
+    result = attempt("podman", "exec", "sender", "serf", "event", "mail", "0" * payload_size)
     return "no room in work queue" in result.stderr
 
 
-def fill_queue() -> int:
+def fill_queue(payload_size: int) -> int:
     """Returns the number of jobs."""
     podman("exec", "sender", "serf", "queue", "-create", "mail")
     # With -stdin, the command waits for room, so only a single job shows the refusal.
     podman("exec", "--detach", "sender", "sh", "-c",
-           f"base64 -w {PAYLOAD_SIZE} /dev/urandom | serf event -stdin mail")
-    wait_for("the sender is refused", is_full, seconds=TRANSFER_SECONDS, interval=1)
-    count = count_waiting("sender")
-    check(count >= JOB_COUNT_MIN, f"the sender is refused after only {count} jobs")
+           f"base64 -w {payload_size} /dev/urandom | serf event -stdin mail")
+    wait_for("the sender is refused", lambda: is_full(payload_size), seconds=TRANSFER_SECONDS, interval=1)
+    count = count_open("sender")
+    check(count * (payload_size + JOB_OVERHEAD) >= QUEUE_SIZE_MIN, f"the sender is refused after only {count} jobs")
     return count
 
 
 def check_holds(count: int, when: str) -> None:
-    wait_for(f"the sidecar has {count} jobs {when}", lambda: count_waiting("sidecar") == count,
+    wait_for(f"the sidecar has {count} jobs {when}", lambda: count_open("sidecar") == count,
              seconds=TRANSFER_SECONDS, interval=1)
     configure("sender", "v1", "1 of 1 nodes succeeded")
     kibibytes, = re.findall(r"VmHWM:\s*(\d+)", podman("exec", "sidecar", "cat", "/proc/1/status"))
@@ -76,27 +92,67 @@ def check_holds(count: int, when: str) -> None:
     check(peak <= LIMIT_MIB, f"the sidecar has used more than {LIMIT_MIB} MiB")
 
 
-def full_queue() -> None:
-    """A sidecar holds a full queue and still handles events, also after a crash, and when a new one replaces it."""
+@contextlib.contextmanager
+def sender_and_sidecar(*sender_flags: str):
+    """Yields a directory for volumes. That of the sidecar is `first`."""
     check_requests()
     # The volumes of these tests are in memory, where the store's files would count against the limit.
     with tempfile.TemporaryDirectory(dir="/var/tmp", ignore_cleanup_errors=True) as disk:
-        start("sender")
+        start("sender", *sender_flags)
         start_sidecar(Path(disk) / "first")
         podman("exec", "sender", "serf", "wait", "-alive=2")
-        count = fill_queue()
-        check_holds(count, "in a full queue")
-
-        podman("kill", "sidecar")
-        podman("wait", "sidecar")
-        podman("start", "sidecar")
-        podman("exec", "sidecar", "serf", "wait", "-ready")
-        check_holds(count, "after a restart")
-
-        podman("rm", "--force", "sidecar")
-        start_sidecar(Path(disk) / "second")
-        check_holds(count, "in a new sidecar")
+        yield Path(disk)
         podman("stop", "sidecar")
 
 
-TESTS = [full_queue]
+def crash_and_restart(data: Path) -> None:
+    podman("kill", "sidecar")
+    podman("wait", "sidecar")
+    # After a write that the crash has cut short, the agent writes all its jobs anew.
+    with open(data / "events/jobs", "ab") as journal:
+        journal.write(b"\x01")
+    podman("start", "sidecar")
+    podman("exec", "sidecar", "serf", "wait", "-ready")
+
+
+def check_full_queue(payload_size: int) -> None:
+    """A sidecar holds a full queue and still handles events, also after a crash, and when a new one replaces it."""
+    with sender_and_sidecar() as disk:
+        count = fill_queue(payload_size)
+        check_holds(count, "in a full queue")
+
+        crash_and_restart(disk / "first")
+        check_holds(count, "after a restart")
+
+        podman("rm", "--force", "sidecar")
+        start_sidecar(disk / "second")
+        check_holds(count, "in a new sidecar")
+
+
+def full_queue() -> None:
+    check_full_queue(payload_size=60)
+
+
+def full_queue_2kb() -> None:
+    check_full_queue(payload_size=2000)
+
+
+def full_queue_8kb() -> None:
+    check_full_queue(payload_size=8500)
+
+
+def many_retries() -> None:
+    """The jobs that await a retry do not keep the memory of those that have succeeded around them."""
+    with sender_and_sidecar(f"-event-worker=one:mail,retries:20,prefetch:32={MAILER}") as disk:
+        podman("exec", "sender", "sh", "-c", f"{MAILS} | serf event -stdin mail")
+        wait_for("only retries are left", lambda: count_open("sender") <= DEFERRED_COUNT, seconds=TRANSFER_SECONDS)
+        podman("exec", "sender", "serf", "queue", "-drain", "-wait")
+        count = count_open("sender")
+        check(count >= DEFERRED_COUNT / 2, f"only {count} jobs await a retry")
+        check_holds(count, "that await a retry")
+
+        crash_and_restart(disk / "first")
+        check_holds(count, "after a restart")
+
+
+TESTS = [full_queue, full_queue_2kb, full_queue_8kb, many_retries]
