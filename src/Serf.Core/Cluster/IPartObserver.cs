@@ -57,6 +57,9 @@ internal interface IPartObserver
     /// <summary>A user event is about to be delivered. This comes first, because jobs are never coalesced.</summary>
     void OnEventAccepted(UserEvent userEvent, Instant now);
 
+    /// <summary>A job has a new state, or has left the table.</summary>
+    void OnJobChanged(EventId id, Instant now);
+
     /// <summary>A stored event of this node is queued for gossip.</summary>
     void OnEventSent(UserEvent userEvent, Instant now);
 

@@ -76,6 +76,12 @@ internal sealed partial class SerfNode : IPartObserver
         }
     }
 
+    void IPartObserver.OnJobChanged(EventId id, Instant now)
+    {
+        _results.OnJobChanged(id, now);
+        JobEnds.OnJobChanged(id);
+    }
+
     void IPartObserver.OnEventSent(UserEvent userEvent, Instant now) => _workQueue.Grantor.RecordSent(userEvent, now);
 
     void IPartObserver.OnEventRetimed(EventId stored, EventId sent, Instant now) =>

@@ -5,6 +5,7 @@ using System.Linq;
 using System.Text;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Cluster.WorkQueue;
 using Serf.Native.Front;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
@@ -14,8 +15,12 @@ namespace Serf.Native.Client;
 // Sending jobs, waiting for their ends, and canceling and retrying them.
 internal sealed partial class AgentClient : IJobBackend
 {
+    // The agent holds a wait for this long, also after its caller has canceled it.
+    private static readonly TimeSpan _jobWaitTime = TimeSpan.FromSeconds(10);
+
     private readonly Lock _probeLock = new();
     private readonly SemaphoreSlim _jobReads = new(16);
+    private readonly SemaphoreSlim _jobWaits = new(JobEndWaits.CountMax / 2);
     private readonly SemaphoreSlim _jobChanges = new(8);
     private readonly SemaphoreSlim _outputReads = new(32);
     private readonly ConcurrentDictionary<JobWorker, string?> _workers = new();
@@ -182,6 +187,28 @@ internal sealed partial class AgentClient : IJobBackend
         return AgentConnection.Read<JobList>(AgentErrors.Check(reply).Body);
     }
 
+    /// <summary>As <see cref="FindJobAsync"/>, but the agent may reply only when the job is over.</summary>
+    private async Task<JobList> FindJobLaterAsync(AgentSession session, string id, CancellationToken cancel)
+    {
+        // Further callers poll, so that the agent has room for other clients.
+        if (!_jobWaits.Wait(0, cancel))
+        {
+            return await FindJobAsync(session, id, cancel).ConfigureAwait(false);
+        }
+
+        try
+        {
+            JobsRequest request = new() { Id = id, Wait = _jobWaitTime.Ticks * TimeSpan.NanosecondsPerTick };
+            Task<RpcResponse> calling = session.Connection.Call(RpcCommands.Jobs, request);
+            await calling.WaitOrAbandonAsync(cancel).ConfigureAwait(false);
+            return AgentConnection.Read<JobList>(AgentErrors.Check(calling.Result).Body);
+        }
+        finally
+        {
+            _jobWaits.Release();
+        }
+    }
+
     /// <summary>Makes a call that may be repeated, and repeats it if the agent is lost.</summary>
     /// <param name="patience">Counts from the start, or from the loss of the agent if that is later.</param>
     private async Task<T> WhenConnectedAsync<T>(
@@ -222,11 +249,14 @@ internal sealed partial class AgentClient : IJobBackend
     // Each agent has the whole job table, so asking it costs the cluster nothing.
     private async Task<RpcJob> AwaitEndAsync(AgentSession session, string id, CancellationToken cancel)
     {
-        await ProbeQueuesAsync(session, cancel).ConfigureAwait(false);
+        QueueList queues = await ProbeQueuesAsync(session, cancel).ConfigureAwait(false);
         long knownAt = _link.Time.GetTimestamp();
         for (int pause = 2; ; pause = Math.Min(2 * pause, PauseMillisecondsMax))
         {
-            JobList list = await FindJobAsync(session, id, cancel).ConfigureAwait(false);
+            long askedAt = _link.Time.GetTimestamp();
+            JobList list = queues.TakesWaits
+                ? await FindJobLaterAsync(session, id, cancel).ConfigureAwait(false)
+                : await FindJobAsync(session, id, cancel).ConfigureAwait(false);
             if (list.Jobs is [{ State: not ("waiting" or "running") } ended])
             {
                 return ended;
@@ -242,7 +272,11 @@ internal sealed partial class AgentClient : IJobBackend
                 throw new ClusterException(ClusterError.Rejected, $"The agent does not know the job {id}.");
             }
 
-            await PauseAsync(pause, cancel).ConfigureAwait(false);
+            // An agent that has held the request is asked again at once, or the job could end unseen.
+            if (_link.Time.GetElapsedTime(askedAt) < _jobWaitTime / 2)
+            {
+                await PauseAsync(pause, cancel).ConfigureAwait(false);
+            }
         }
     }
 

@@ -157,6 +157,31 @@ public sealed class JobTests : IAsyncDisposable
         Assert.Equal(["a", ""], nodes.Distinct());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_wait_polls_only_an_earlier_agent(bool isEarlier)
+    {
+        (AgentProcess agent, ISerfCluster worker) = await StartAsync("a");
+        await worker.HandleJobsAsync("q", _held.HandleAsync);
+        using RpcRelay relay = new(agent.RpcAddress) { HiddenKey = isEarlier ? "Waits" : null };
+        ISerfCluster client = await _fixture.ConnectAsync(new() { Address = relay.Address });
+        string id = await client.SendJobAsync("q", "x");
+        await _held.UntilBegunAsync(1);
+        int RequestCount() => relay.Requests.Split("\u00a4jobs").Length - 1;
+
+        Task<JobResult> result = ResultAsync(client, id);
+        await TestHost.UntilAsync(() => RequestCount() >= (isEarlier ? 3 : 1), "the requests");
+
+        // The connection serves other calls meanwhile.
+        string second = await client.SendJobAsync("q", "y");
+        Assert.True(await client.CancelJobAsync(second));
+        _held.Release();
+
+        Assert.Equal("did x", (await result).Output);
+        Assert.Equal(isEarlier, RequestCount() > 1);
+    }
+
     [Fact]
     public async Task The_output_is_asked_for_again_while_its_node_is_silent()
     {

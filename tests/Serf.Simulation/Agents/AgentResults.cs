@@ -8,9 +8,16 @@ namespace Serf.Simulation.Agents;
 /// <summary>Passes requests to the production result store, and tells the observers of stops.</summary>
 internal sealed class AgentResults(SimAgent agent) : IHandlerResultStore
 {
+    /// <summary>How often the results of some event were looked up.</summary>
+    public int ReportCount { get; private set; }
+
     private HandlerResultStore Store => agent.Link.Results;
 
-    public void Report(EventId id, Action<EventReport> found) => Store.Report(id, found);
+    public void Report(EventId id, Action<EventReport> found)
+    {
+        ReportCount++;
+        Store.Report(id, found);
+    }
 
     public void Retry(EventId id, RetryRequest retry, Action<EventReport> found) => Store.Retry(id, retry, found);
 

@@ -50,6 +50,9 @@ internal sealed class MemoryDirectory : IStoreDirectory
 
     public int SyncCount { get; private set; }
 
+    /// <summary>Bytes that were asked for in all reads.</summary>
+    public long ReadSize { get; private set; }
+
     /// <summary>Files that a power failure could cut.</summary>
     public IEnumerable<string> Unsynced => _syncedSizes.Keys;
 
@@ -94,6 +97,7 @@ internal sealed class MemoryDirectory : IStoreDirectory
 
     public string? Read(string file, long offset, int size, ByteBuffer output)
     {
+        ReadSize += size;
         bool isGrowing = _growing.TryGetValue(file, out ArrayBufferWriter<byte>? bytes);
         if (!isGrowing && !_files.ContainsKey(file))
         {

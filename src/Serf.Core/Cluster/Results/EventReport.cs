@@ -131,6 +131,9 @@ internal sealed record EventReport(
     /// </summary>
     public EventTarget? Target { get; init; }
 
+    /// <summary>The name of the event; empty if the node does not know it. Other nodes do not receive it.</summary>
+    public ByteString Name { get; init; }
+
     /// <summary>Null unless the event is a command. Other nodes do not receive this field.</summary>
     public RemoteCommand? Command { get; init; }
 

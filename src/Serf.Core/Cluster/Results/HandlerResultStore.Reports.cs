@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Primitives;
 
 namespace Serf.Cluster.Results;
 
@@ -20,6 +21,11 @@ internal sealed partial class HandlerResultStore
 
     // A node that was down receives the event later, if events are durable.
     private RunState StateOfUnseen => handlers.IsEmpty && !IsDurable ? RunState.NoHandler : RunState.Unknown;
+
+    // The order of runs and the number of a retry are only in memory. Jobs have no order.
+    private static bool CanBeFoundAgain(EventRuns entry, EventReport report) =>
+        entry is { IsStored: true, LastRetry: 0 }
+        && report is { State: RunState.NoHandler } or { IsJob: true, State: not RunState.Taken };
 
     private static bool IsOfJob(HandlerResult result, EventHandling handling) =>
         handling.JobCommands?.Exists(command => RunResults.NameOf(command) == result.Command) == true;
@@ -113,11 +119,21 @@ internal sealed partial class HandlerResultStore
     // Adds what all reports have.
     private EventReport Publish(EventRuns entry, EventReport report)
     {
-        MarkAwaited(entry);
+        if (CanBeFoundAgain(entry, report))
+        {
+            // Otherwise memory would hold all jobs of the last seconds for which a client has waited.
+            entry.AwaitedUntil = Instant.LongAgo;
+        }
+        else
+        {
+            MarkAwaited(entry);
+        }
+
         report = WithVerdict(entry, report);
         return report with
         {
             KeepsEvents = IsDurable,
+            Name = entry.Event.Name,
             Target = entry.Event.Target,
             Signer = entry.Event.Admission?.Signer?.Name ?? "",
             Holder = report.Outcome == NodeOutcome.Unfinished ? handlers.HolderOf(entry.Event.Id) : null,

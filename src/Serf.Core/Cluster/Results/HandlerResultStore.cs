@@ -121,8 +121,9 @@ internal sealed partial class HandlerResultStore(
             place.OutOfOrderWith ??= _order.MarkNewer(userEvent);
         }
 
-        // One slow handler can keep the results of many events here that other handlers have finished.
-        bool dropsOutput = _entries.Count > 2 * Limits.HistoryCountMax && !IsAwaited(entry);
+        // One slow handler can keep the results of many events here that other handlers have finished. It keeps
+        // no stored event, and the first request for a quick job comes after its run.
+        bool dropsOutput = _entries.Count > 2 * Limits.HistoryCountMax && !entry.IsStored && !IsAwaited(entry);
         entry.Add(dropsOutput ? result with { Output = [] } : result);
         Settle(entry);
         Announce(userEvent);
@@ -175,6 +176,12 @@ internal sealed partial class HandlerResultStore(
     private bool NeedsEntry(UserEvent userEvent, int runCount)
     {
         if (runCount != 0 || userEvent.Coalesce || userEvent.Target is not null)
+        {
+            return true;
+        }
+
+        // The client is about to ask, and would wait behind the syncs of the store.
+        if (userEvent is { IsOwn: true, IsAwaited: true })
         {
             return true;
         }

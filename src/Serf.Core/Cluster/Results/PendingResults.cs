@@ -54,6 +54,19 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     /// <summary>The nodes that the event is for; null for all, and if this node does not know.</summary>
     public EventTarget? Target { get; set; }
 
+    /// <inheritdoc cref="EventReport.Name"/>
+    public ByteString Name { get; set; }
+
+    /// <summary>The client waits for an event that this node knows, and asks nothing else of the members.</summary>
+    public bool MayInfer =>
+        Follows && !Name.IsEmpty && Only.IsEmpty && Retry is { Number: 0, Stop: null } && !HasFailedBefore;
+
+    /// <summary>The event was a failed job at the start. The table may not know yet that it was retried.</summary>
+    public bool HasFailedBefore { get; init; }
+
+    /// <summary>The member list has not been compared, because the job table knows who is to be asked.</summary>
+    public bool OwesComparison { get; set; }
+
     /// <inheritdoc cref="EventReport.Command"/>
     public RemoteCommand? Command { get; set; }
 
@@ -159,6 +172,16 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
         {
             _reports[name] = null;
         }
+    }
+
+    /// <summary>The first round goes to the selected nodes, and not to this one.</summary>
+    public void SkipOwnReport() => (IsBegun, HasOwnReport) = (true, true);
+
+    /// <summary>Begins a new round at once.</summary>
+    public void AskAnew(Instant now)
+    {
+        Unasked.Clear();
+        SendAnew(now);
     }
 
     public bool HasBegun(ByteString name) => _begun.Contains(name);

@@ -15,7 +15,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.Results;
 
 /// <summary>
-/// Polls all members for the results of their handlers for one event, until all handlers have ended
+/// Asks the members for the results of their handlers for one event, until all handlers have ended
 /// (<c>docs/protocol/results.md</c>).
 /// </summary>
 internal sealed class ResultCollector(
@@ -58,6 +58,7 @@ internal sealed class ResultCollector(
     private readonly List<PendingStop> _stops = [];
     private readonly List<PendingResults> _unwatched = [];
     private readonly Dictionary<EventId, EventId> _renamed = [];
+    private readonly InferredReports _inferred = new(node, workQueue.Tracker);
     private Instant _comparedAt = Instant.LongAgo;
     private Instant _wholeStateAt = Instant.LongAgo;
 
@@ -115,9 +116,17 @@ internal sealed class ResultCollector(
             SettlesAt = now,
             JoinsUntil = now + RecentIntents.JoinTime,
             Only = only,
+            HasFailedBefore = workQueue.Tracker.HasFailed(id),
             CheckTimeout = ResultRouter.PollInterval + (RoundTripsPerExchange * LongestRoundTrip()),
             UnknownUntil = unknownLimit is { } wait ? now + wait : Instant.Never,
         };
+
+        // This node's own report would cost a search of its store, only to learn whom to ask.
+        if (!only.IsEmpty && _inferred.HasEndedOn(id, only))
+        {
+            pending.SkipOwnReport();
+        }
+
         follower?.Begin(pending);
         Selection.Apply(pending, now);
         _watches.Add(pending);
@@ -144,6 +153,18 @@ internal sealed class ResultCollector(
             if (pending.Id == sent && pending.Follows)
             {
                 pending.Restart(again, Node.Random.NextUInt64(), now);
+            }
+        }
+    }
+
+    /// <summary>A job has a new state, or has left the table.</summary>
+    public void OnJobChanged(EventId id, Instant now)
+    {
+        foreach (PendingResults pending in _watches)
+        {
+            if (pending.Id == id && pending.MayInfer)
+            {
+                pending.AskAnew(now);
             }
         }
     }
@@ -194,6 +215,7 @@ internal sealed class ResultCollector(
                 return;
             }
 
+            report = _inferred.Update(pending, member, report);
             if (ResultSelection.IsBystander(pending, member, report) && pending.TryDismiss(member.Name))
             {
                 EndIfComplete(pending, now);
@@ -326,14 +348,28 @@ internal sealed class ResultCollector(
             names.ForEach(pending.Unasked.Enqueue);
         }
 
-        for (int count = Math.Min(pending.Unasked.Count, BurstCountMax); count > 0; count--)
+        // The job may have run on a member that this node has missed.
+        FirstTurn? turn = _inferred.TurnOf(pending);
+        if (turn is null && pending.OwesComparison)
         {
-            ByteString name = pending.Unasked.Dequeue();
+            pending.OwesComparison = false;
+            CompareMembers(pending, now);
+        }
+
+        int count = 0;
+        while (count < BurstCountMax && pending.Unasked.TryDequeue(out ByteString name))
+        {
             if (members.Find(name.Span) is not { Status: MemberStatus.Alive } member)
             {
                 continue;
             }
 
+            if (turn is { } first && TryInfer(pending, first, member, now))
+            {
+                continue;
+            }
+
+            count++;
             if (name != Node.Name && !member.Release.IsSupported)
             {
                 AddReport(pending, name, new EventReport(RunState.Foreign, []), isFinal: true, now);
@@ -346,6 +382,22 @@ internal sealed class ResultCollector(
 
         pending.Postpone(router.PollDelay(null, pending.SendCount), now);
         EndIfComplete(pending, now);
+    }
+
+    /// <returns>False if the member must be asked.</returns>
+    private bool TryInfer(PendingResults pending, FirstTurn turn, ClusterMember member, Instant now)
+    {
+        if (!_inferred.TryInfer(pending, turn, member, now, out EventReport? report))
+        {
+            return false;
+        }
+
+        if (report is not null && pending.AddReport(member.Name, report, report.IsFinal, now))
+        {
+            pending.Sink.Reported(member.Name, report);
+        }
+
+        return true;
     }
 
     // One request is open at a time. Polling a node that has reported is no retry, and needs no budget.
@@ -397,6 +449,7 @@ internal sealed class ResultCollector(
         {
             pending.HasOwnReport = true;
             pending.SendAt = now;
+            pending.Name = report.Name;
             pending.Target = report.Target;
             pending.Command = report.Command;
             pending.StartsUntil = report.StartsUntil;
@@ -409,7 +462,11 @@ internal sealed class ResultCollector(
 
             Selection.Apply(pending, now);
             bool isDecisive = pending.Follows || (HandlerProbe.IsProbe(pending.Id) && !RecordProbe.IsProbe(pending.Id));
-            if (isDecisive && pending.Only.IsEmpty && report.Target is not { Nodes.Count: > 0 })
+            if (_inferred.NeedsOnlyWorker(pending))
+            {
+                pending.OwesComparison = true;
+            }
+            else if (isDecisive && pending.Only.IsEmpty && report.Target is not { Nodes.Count: > 0 })
             {
                 CompareMembers(pending, now);
             }
@@ -566,7 +623,7 @@ internal sealed class ResultCollector(
 
         foreach (ByteString name in pending.Open().FindAll(name => !Selection.HasVanished(pending, name, now)))
         {
-            pending.Sink.Reported(name, ReportOfUnfinished(pending, name));
+            pending.Sink.Reported(name, ReportOfUnfinished(pending, name, now));
         }
 
         if (FateOf(pending) is { } fate)
@@ -583,12 +640,19 @@ internal sealed class ResultCollector(
             ? JobFate.Of(pending.Id, workQueue, members)
             : null;
 
-    private EventReport ReportOfUnfinished(PendingResults pending, ByteString name)
+    private EventReport ReportOfUnfinished(PendingResults pending, ByteString name, Instant now)
     {
         ClusterMember? member = members.Find(name.Span);
         bool isAlive = member is { Status: MemberStatus.Alive };
         EventReport? told = pending.LastOf(name);
         EventReport last = told ?? new EventReport(RunState.Silent, [], member is { KeepsEvents: true });
+
+        // A member that was not asked is not silent.
+        if (isAlive && told is null && _inferred.TurnOf(pending) is { } turn
+            && _inferred.TryInfer(pending, turn, member!, now, out EventReport? inferred))
+        {
+            return inferred!;
+        }
 
         // A live worker's own word on the job stands.
         if (isAlive && last.IsJob)

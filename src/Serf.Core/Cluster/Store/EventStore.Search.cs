@@ -31,7 +31,7 @@ internal sealed partial class EventStore
             {
                 results.Add(result);
             }
-        }, countsPositions: true);
+        }, countsPositions: true, StoreSegment.SliceOf(id.Time));
         return found;
     }
 

@@ -174,6 +174,18 @@ internal sealed class CompletionIndex(long countMax)
     /// <inheritdoc cref="MarkWitnessed"/>
     public bool IsWitnessed(EventId id) => _completions.GetValueOrDefault(id).IsWitnessed;
 
+    /// <summary>The job has succeeded on the first node that has taken it.</summary>
+    public void MarkSucceededAtOnce(EventId id)
+    {
+        if (_completions.TryGetValue(id, out Ending first))
+        {
+            _completions[id] = first with { IsAtOnce = true };
+        }
+    }
+
+    /// <inheritdoc cref="MarkSucceededAtOnce"/>
+    public bool HasSucceededAtOnce(EventId id) => _completions.GetValueOrDefault(id).IsAtOnce;
+
     /// <summary>Visits the completions that are remembered in full.</summary>
     public void VisitRecent(Action<JobCompletion> visit)
     {
@@ -224,5 +236,6 @@ internal sealed class CompletionIndex(long countMax)
         }
     }
 
-    private readonly record struct Ending(JobOutcome Outcome, uint Node, long At, bool IsWitnessed = false);
+    private readonly record struct Ending(
+        JobOutcome Outcome, uint Node, long At, bool IsWitnessed = false, bool IsAtOnce = false);
 }

@@ -187,6 +187,12 @@ internal sealed class JobAttempts(
                 },
                 now);
             ReportIfFailed(job, now);
+
+            // A client may be waiting at the sender.
+            if (isOver)
+            {
+                NotifyWitness(job, new JobUpdate(job.Id, null, job.State));
+            }
         }
     }
 

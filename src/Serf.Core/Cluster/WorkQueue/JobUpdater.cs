@@ -108,6 +108,11 @@ internal sealed class JobUpdater(
             queue.Grace.RecordWork(now);
         }
 
+        if (job is not null && IsSuccessOfFirstTurn(completion, job.State))
+        {
+            table.Completions.MarkSucceededAtOnce(completion.Id);
+        }
+
         // The operator has removed the jobs that were failing.
         if (completion.Outcome == JobOutcome.Skipped && job is { Queue.Open.Count: 0, State.Phase: JobPhase.Waiting })
         {
@@ -214,6 +219,18 @@ internal sealed class JobUpdater(
         }
 
         AuxiliaryRecords.Write(completion, isAgain, _unwritten);
+    }
+
+    private static bool IsSuccessOfFirstTurn(JobCompletion completion, JobState last)
+    {
+        // A job that has called serf leave also counts as done without a result.
+        if (completion.Outcome != JobOutcome.Ok || last.IsLeaving)
+        {
+            return false;
+        }
+
+        // Most members never hear of the start of a quick job.
+        return last.Turn == 0 || (last.Turn == 1 && last.Node == completion.Node);
     }
 
     private void KeepEarlyFailure(EventId id, JobState state)

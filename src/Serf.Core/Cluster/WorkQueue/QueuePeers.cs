@@ -80,6 +80,9 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     /// <summary>The Lamport time from which the member has had the handlers of its <see cref="Hello"/>.</summary>
     public ulong HandledFrom { get; set; }
 
+    /// <summary>The event clock when this node last learned of a change in the member's event handlers.</summary>
+    public ulong HandlersChangedAt { get; set; }
+
     public HelloState Greeting { get; set; }
 
     /// <summary>The member is stopping, and waits for this node to fetch its table.</summary>

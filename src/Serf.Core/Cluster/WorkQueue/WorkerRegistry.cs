@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Runtime.InteropServices;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Primitives;
@@ -342,6 +343,11 @@ internal sealed class WorkerRegistry(
             _metStoreAt = eventState.Clock.Time;
         }
 
+        if (last?.Session != hello.Session || !HaveSameHandlers(last, hello))
+        {
+            peer.HandlersChangedAt = eventState.Clock.Time;
+        }
+
         if (last?.Stamp != hello.Stamp)
         {
             peer.HandledFrom = HandledFrom(hello, isFirst: last is null);
@@ -469,6 +475,10 @@ internal sealed class WorkerRegistry(
             DueAt = Instant.Min(DueAt, Instant.Max(peer.Greeting.RepeatAt, earliest));
         }
     }
+
+    private static bool HaveSameHandlers(JobHello one, JobHello other) =>
+        one.Has(HelloTraits.HandlesAll) == other.Has(HelloTraits.HandlesAll)
+        && CollectionsMarshal.AsSpan(one.Handled).SequenceEqual(CollectionsMarshal.AsSpan(other.Handled));
 
     private void Greet(QueuePeer peer, double slowdown, Instant now)
     {

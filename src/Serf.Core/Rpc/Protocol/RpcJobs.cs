@@ -18,6 +18,9 @@ namespace Serf.Rpc.Protocol;
 /// <param name="IsBrief">The payloads are left out.</param>
 internal record struct JobsRequest(ByteString Name, string State, int Limit, string Id, bool IsBrief) : IRecord
 {
+    /// <summary>Nanoseconds for which the reply waits while the job with <see cref="Id"/> is open.</summary>
+    public long Wait { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         IsBrief = fields.Flag(4, "Brief"u8, IsBrief);
@@ -25,6 +28,7 @@ internal record struct JobsRequest(ByteString Name, string State, int Limit, str
         Limit = fields.Number(2, "Limit"u8, Limit);
         Name = fields.Text(0, "Name"u8, Name);
         State = fields.Text(1, "State"u8, State);
+        Wait = fields.Includes(Wait != 0) ? fields.Number(5, "Wait"u8, Wait) : 0;
     }
 }
 
@@ -94,6 +98,9 @@ internal record struct QueueList(
     /// <summary>The agent knows <see cref="EventRequest.Key"/>. Earlier releases would send each repeat.</summary>
     public bool TakesKeys { get; set; }
 
+    /// <summary>The agent knows <see cref="JobsRequest.Wait"/>. Earlier releases reply at once.</summary>
+    public bool TakesWaits { get; set; }
+
     /// <inheritdoc cref="IJobQueues.HasSuccessor"/>
     public bool HasSuccessor { get; set; }
 
@@ -111,6 +118,7 @@ internal record struct QueueList(
         Pause = fields.Text(3, "Pause"u8, Pause);
         Queues = fields.Records(0, "Queues"u8, Queues);
         HasSuccessor = fields.Flag(6, "Successor"u8, HasSuccessor, isOptional: true);
+        TakesWaits = fields.Flag(8, "Waits"u8, TakesWaits, isOptional: true);
     }
 }
 

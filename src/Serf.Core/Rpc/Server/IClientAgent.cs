@@ -50,6 +50,9 @@ internal interface IClientAgent
     /// <summary>The work queues of the cluster.</summary>
     IJobQueues Jobs { get; }
 
+    /// <summary>Null if clients must poll for the end of a job.</summary>
+    JobEndWaits? JobEnds => null;
+
     FileUploads Uploads => new(store: null);
 
     /// <inheritdoc cref="KeptReply" path="/param[@name='IsFetching']"/>

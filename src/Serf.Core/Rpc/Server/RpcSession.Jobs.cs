@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
@@ -23,6 +24,7 @@ internal sealed partial class RpcSession
     {
         Declares = true,
         TakesKeys = true,
+        TakesWaits = _agent.JobEnds is not null,
         HasSuccessor = _agent.Jobs.HasSuccessor,
     });
 
@@ -30,7 +32,7 @@ internal sealed partial class RpcSession
     {
         if (request.Id is { Length: > 0 })
         {
-            FindJob(request.Id);
+            FindJob(request);
             return;
         }
 
@@ -56,9 +58,26 @@ internal sealed partial class RpcSession
         Reply("", new JobList(jobs, hasMore, Queues.NotReadyReason));
     }
 
-    private void FindJob(string text)
+    private void FindJob(JobsRequest request)
     {
-        Refusal? refusal = Queues.FindJob(text, out JobInfo? job, out JobEnd? end);
+        ulong sequence = _header.Sequence;
+        bool isDeferred = request.Wait > 0 && _agent.JobEnds is { } ends && EventId.TryParse(request.Id, out EventId id)
+            && ends.TryBegin(id, Duration(request.Wait), _ => SendJob(request, sequence), _now);
+        if (!isDeferred)
+        {
+            SendJob(request, sequence);
+        }
+    }
+
+    private void SendJob(JobsRequest request, ulong sequence)
+    {
+        // The client may have disconnected during its wait.
+        if (_isClosed)
+        {
+            return;
+        }
+
+        Refusal? refusal = Queues.FindJob(request.Id, out JobInfo? job, out JobEnd? end);
         if (refusal?.Kind == RefusalKind.InvalidId)
         {
             Reject(refusal.Text);
@@ -66,7 +85,14 @@ internal sealed partial class RpcSession
         }
 
         List<RpcJob> jobs = refusal is null ? [job is null ? RpcJob.Of(end!) : RpcJob.Of(job)] : [];
-        Reply("", new JobList(jobs, HasMore: false, Queues.NotReadyReason)
+
+        // Thousands of waits can end at once, whether or not the client reads.
+        if (request.Wait > 0 && jobs is [{ } found])
+        {
+            jobs[0] = found with { Payload = null };
+        }
+
+        Send("", sequence, new JobList(jobs, HasMore: false, Queues.NotReadyReason)
         {
             ReliesOnOtherStores = _agent.Jobs.ReliesOnOtherStores,
         });

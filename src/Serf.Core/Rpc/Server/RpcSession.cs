@@ -13,8 +13,8 @@ namespace Serf.Rpc.Server;
 /// <summary>
 /// Server side of one RPC connection: handshake, authentication, dispatch, streams
 /// (<c>docs/protocol/rpc.md</c>). The commands of a connection run one after another. Only <c>publish</c>,
-/// <c>rotate-keys</c>, <c>once</c> and an event that waits for the disk do not block later commands. Stream
-/// records may come between the replies.
+/// <c>rotate-keys</c>, <c>once</c>, the wait for a job and an event that waits for the disk do not block later
+/// commands. Stream records may come between the replies.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "Closed gives all back")]
 internal sealed partial class RpcSession : IClientSession

@@ -63,6 +63,8 @@ internal sealed class ClientApi(
 
     IJobQueues IClientAgent.Jobs => _node.Jobs;
 
+    JobEndWaits? IClientAgent.JobEnds => _node.JobEnds;
+
     IJobClients? IClientAgent.JobClients =>
         _hasStore
             ? field ??= new JobClients(this, _node, settings, router.Handlers, router.Handlers.Loop.Clients)

@@ -35,6 +35,7 @@ internal sealed class JobWaiter(RpcClient client, Func<RpcClient> connect, JobPr
     private readonly List<SentJob> _jobs = [];
     private long _pollAt;
     private long _connectedAt;
+    private bool? _agentWaits;
     private volatile bool _isInterrupted;
 
     private enum Outcome : byte
@@ -118,13 +119,42 @@ internal sealed class JobWaiter(RpcClient client, Func<RpcClient> connect, JobPr
                 Poll(asksAll: true);
             }
 
-            return _tally.UnfinishedCount == 0 && TryAskWorkers();
+            if (_tally.UnfinishedCount > 0)
+            {
+                AwaitNewest();
+                return false;
+            }
+
+            return TryAskWorkers();
         }
         catch (RpcClientException exception) when (exception.IsAway && !_isInterrupted)
         {
             printer.Tell($"waiting for the agent to return: {exception.Message}");
             Reconnect();
             return false;
+        }
+    }
+
+    // Workers take the oldest jobs first, so the end of the newest is likely to be the end of the wait.
+    private void AwaitNewest()
+    {
+        _agentWaits ??= client.Queues().TakesWaits;
+        long pause = _pollAt - Environment.TickCount64;
+        if (_agentWaits == false || pause <= 0)
+        {
+            return;
+        }
+
+        JobsRequest request = new()
+        {
+            Id = _jobs.FindLast(static job => job.Outcome == Outcome.Unfinished)!.Id,
+            Wait = pause * TimeSpan.TicksPerMillisecond * TimeSpan.NanosecondsPerTick,
+        };
+
+        // Of a job that has only ended, a poll learns nothing until the agent has joined.
+        if (client.Jobs(request).Jobs is [{ State: "succeeded" or "failed" or "cancelled" or "expired" }])
+        {
+            _pollAt = 0;
         }
     }
 

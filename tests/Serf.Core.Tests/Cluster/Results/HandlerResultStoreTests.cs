@@ -101,6 +101,20 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
     }
 
     [Fact]
+    public void An_awaited_event_of_this_node_needs_no_search_and_is_forgotten_like_others()
+    {
+        _store = new(new ClusterWorld(seed: 1).Add("n0", ClusterWorld.Plain).Serf, this, this, this, gate: null);
+        UserEvent job = new(1, ByteString.FromText("q"), [], coalesce: false) { IsOwn = true, IsAwaited = true, Position = 0 };
+        _handlerCount = 0;
+        _store.Delivered(job, runCount: 0);
+        Assert.Equal(RunState.NoHandler, Report(job).State);
+
+        PassOthers(2 * Limits.HistoryCountMax);
+
+        Assert.Equal(RunState.Unknown, Report(job).State);
+    }
+
+    [Fact]
     public void Stored_events_without_a_run_displace_no_results_and_are_still_reported()
     {
         _store = new(new ClusterWorld(seed: 1).Add("n0", ClusterWorld.Plain).Serf, this, this, this, gate: null);

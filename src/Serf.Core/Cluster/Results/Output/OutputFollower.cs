@@ -85,7 +85,10 @@ internal sealed class OutputFollower(
         if (source.IsDone || !(report.IsFinal || Watch.IsEnded))
         {
             sink.Reported(name, report);
-            Schedule(source, isWanted: canServe && source is { IsDone: false, Token: 0 });
+
+            // A worker has no output of a job that it has not taken.
+            bool isIdle = report is { State: RunState.Queued, Results.Count: 0 };
+            Schedule(source, isWanted: canServe && !isIdle && source is { IsDone: false, Token: 0 });
             return;
         }
 

@@ -69,14 +69,16 @@ internal sealed class ChunkReader(IStoreDirectory directory, List<StoreSegment> 
     /// </summary>
     /// <param name="first">See <see cref="Replication.BlockChecksums.BlockOf"/>.</param>
     /// <param name="countsPositions">False if the visitor ignores the position, which saves decoding.</param>
-    public void Visit(ulong first, ulong last, Visitor visit, bool countsPositions = false)
+    /// <param name="slices">Only these <see cref="StoreSegment.BlockPart.Slices"/> of the blocks are wanted.</param>
+    public void Visit(
+        ulong first, ulong last, Visitor visit, bool countsPositions = false, uint slices = StoreSegment.AllSlices)
     {
         foreach (StoreSegment segment in segments)
         {
             int chunk = -1;
             foreach (ref readonly StoreSegment.BlockPart part in segment.Parts)
             {
-                if (part.Block < first || part.Block > last || part.Chunk == chunk)
+                if (part.Block < first || part.Block > last || (part.Slices & slices) == 0 || part.Chunk == chunk)
                 {
                     continue;
                 }

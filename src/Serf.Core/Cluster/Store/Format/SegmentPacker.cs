@@ -60,7 +60,7 @@ internal static class SegmentPacker
 
         foreach (ref readonly StoreSegment.BlockPart part in open.Parts)
         {
-            packed.AddPart(part.Chunk, part.Block, part.Sum);
+            packed.AddPart(part.Chunk, part.Block, part.Sum, part.Slices);
         }
 
         if (!TryWriteTable(packed, output))

@@ -20,6 +20,11 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
     /// <summary>Bytes of records after which a new chunk begins. Files are read chunk by chunk.</summary>
     public const int ChunkSize = 64 * 1024;
 
+    /// <summary>See <see cref="BlockPart.Slices"/>.</summary>
+    public const uint AllSlices = uint.MaxValue;
+
+    private const int SliceSize = BlockChecksums.BlockSize / 32;
+
     private readonly List<Chunk> _chunks = [];
     private readonly List<BlockPart> _parts = [];
     private bool _isChunkClosed;
@@ -88,6 +93,9 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
     public static string NameOf(ulong first, bool isPacked) =>
         first.ToString("d20", CultureInfo.InvariantCulture) + (isPacked ? PackedSuffix : OpenSuffix);
 
+    /// <returns>The bit of a Lamport time in <see cref="BlockPart.Slices"/>.</returns>
+    public static uint SliceOf(ulong time) => 1u << (int)(time % BlockChecksums.BlockSize / SliceSize);
+
     public static bool TryParseName(string file, out ulong first, out bool isPacked)
     {
         isPacked = file.EndsWith(PackedSuffix, StringComparison.Ordinal);
@@ -132,7 +140,7 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
             Count += known.IsEvent ? 1 : 0;
             NewestAt = Math.Max(NewestAt, known.AcceptedAt);
             TimeMax = Math.Max(TimeMax, known.IsKnown ? known.Id.Time : 0);
-            AddPart(_chunks.Count - 1, BlockChecksums.BlockOf(known.Id.Time), known.Sum);
+            AddPart(_chunks.Count - 1, BlockChecksums.BlockOf(known.Id.Time), known.Sum, SliceOf(known.Id.Time));
         }
     }
 
@@ -173,7 +181,7 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
         Count += eventCount;
     }
 
-    public void AddPart(int chunk, ulong block, ulong amount)
+    public void AddPart(int chunk, ulong block, ulong amount, uint slices = AllSlices)
     {
         // Events come nearly in the order of their times, so the part is among the last ones.
         for (int index = _parts.Count - 1; index >= 0 && _parts[index].Chunk == chunk; index--)
@@ -182,11 +190,12 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
             {
                 ref BlockPart part = ref CollectionsMarshal.AsSpan(_parts)[index];
                 part.Sum = unchecked(part.Sum + amount);
+                part.Slices |= slices;
                 return;
             }
         }
 
-        _parts.Add(new BlockPart { Chunk = chunk, Block = block, Sum = amount });
+        _parts.Add(new BlockPart { Chunk = chunk, Block = block, Sum = amount, Slices = slices });
     }
 
     /// <summary>The chunk that contains the event at a position of this segment.</summary>
@@ -261,5 +270,11 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
         public ulong Block;
         public ulong Sum;
         public int Chunk;
+
+        /// <summary>
+        /// A bit for each 32nd of the block about whose events the chunk may have records. No file has these bits, so
+        /// all are set for a segment that was packed before the start.
+        /// </summary>
+        public uint Slices;
     }
 }
