@@ -1,4 +1,3 @@
-using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 
