@@ -219,6 +219,12 @@ internal sealed partial class SerfNode : ISwimObserver
                 return true;
             case SerfMessageType.UserEvent:
                 return _events.Processor.HandleEvent(message, now);
+            case SerfMessageType.TreeEvent
+                when LongEventPlace.TryRead(body, out LongEventPlace place, out ReadOnlySpan<byte> userEvent):
+                return _events.Processor.HandleEvent(userEvent, now, place);
+            case SerfMessageType.TreeReceipt when LongEventReceipt.Read(body) is { } receipt:
+                _broadcasts.Handle(receipt);
+                return true;
             case SerfMessageType.Query when WireCodec.Read(body, out QueryMessage query) == ReadStatus.Ok:
                 _broadcasts.PassOn(message, isNew: _queries.Receiver.HandleQuery(query, now));
                 return true;
@@ -247,7 +253,7 @@ internal sealed partial class SerfNode : ISwimObserver
             case SerfMessageType.Leave or SerfMessageType.Join or SerfMessageType.Query
                 or SerfMessageType.QueryResponse or SerfMessageType.StoreRequest or SerfMessageType.StoreResponse
                 or SerfMessageType.PieceRequest or SerfMessageType.Call or SerfMessageType.EventBatch
-                or SerfMessageType.KeptTable:
+                or SerfMessageType.TreeEvent or SerfMessageType.TreeReceipt or SerfMessageType.KeptTable:
                 return false;
             default:
                 _node.ThrottledLog.Write(

@@ -1,4 +1,5 @@
 using System;
+using Serf.Cluster.Gossip;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
@@ -31,6 +32,8 @@ internal readonly struct ArrivedEvent
         _origin = Field.Of(decoded.Origin, message, start, buffer);
         _sender = Field.Of(decoded.Sender, message, start, buffer);
     }
+
+    public LongEventPlace Place { get; init; }
 
     public UserEventMessage In(ReadOnlySpan<byte> buffer, out ReadOnlySpan<byte> message)
     {

@@ -225,7 +225,7 @@ internal sealed class UserEventProcessor(
     /// <summary>Collects a message from a packet. <see cref="EndPacket"/> handles it.</summary>
     /// <param name="message">The whole message, its type byte included.</param>
     /// <returns>False if the message cannot be decoded.</returns>
-    public bool HandleEvent(ReadOnlySpan<byte> message, Instant now)
+    public bool HandleEvent(ReadOnlySpan<byte> message, Instant now, in LongEventPlace place = default)
     {
         if (WireCodec.Read(message[1..], out UserEventMessage serfEvent) != ReadStatus.Ok)
         {
@@ -235,7 +235,7 @@ internal sealed class UserEventProcessor(
         if (node.IsEventSize(message.Length, now))
         {
             _arrivals.Add(new Arrival(serfEvent.LamportTime, _decoded.Count, message.Length));
-            _decoded.Add(new ArrivedEvent(serfEvent, message, _arrivalBytes));
+            _decoded.Add(new ArrivedEvent(serfEvent, message, _arrivalBytes) { Place = place });
         }
 
         return true;
@@ -252,7 +252,7 @@ internal sealed class UserEventProcessor(
         {
             ArrivedEvent arrived = _decoded[arrival.Start];
             UserEventMessage serfEvent = arrived.In(_arrivalBytes.Written, out ReadOnlySpan<byte> message);
-            broadcasts.PassOn(message, isNew: Accept(serfEvent, now) || RemoveReplayed(serfEvent));
+            broadcasts.PassOn(message, isNew: Accept(serfEvent, now) || RemoveReplayed(serfEvent), arrived.Place);
         }
 
         _arrivals.Clear();

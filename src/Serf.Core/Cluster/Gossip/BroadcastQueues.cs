@@ -25,14 +25,14 @@ internal sealed class BroadcastQueues : NodePart
     private const int SharePart = 4;
 
     private readonly IMemberView _members;
-    private readonly LongEventSender _longEvents;
+    private readonly LongEventTree _longEvents;
     private readonly Lane _intents;
     private readonly Lane _queries;
     private readonly Lane _events;
     private readonly BroadcastTree _tree;
     private Instant _longEventAt = Instant.LongAgo;
 
-    public BroadcastQueues(NodeContext node, IMemberView members, LongEventSender longEvents)
+    public BroadcastQueues(NodeContext node, IMemberView members, LongEventTree longEvents)
         : base(node)
     {
         _members = members;
@@ -57,7 +57,7 @@ internal sealed class BroadcastQueues : NodePart
     public int EventCount => _tree.Count;
 
     /// <summary>Messages that were dropped before any member received them.</summary>
-    public long DroppedCount => _longEvents.DroppedCount + _intents.Queue.DroppedCount
+    public long DroppedCount => _longEvents.Sender.DroppedCount + _intents.Queue.DroppedCount
         + _queries.Queue.DroppedCount + _events.Queue.DroppedCount;
 
     /// <summary>Bytes of the longest message that fits into a packet.</summary>
@@ -94,7 +94,7 @@ internal sealed class BroadcastQueues : NodePart
     public void AddQuery(ReadOnlySpan<byte> message) => _queries.Queue.Add(message);
 
     /// <summary>Queues a query or event of another node, or notes that a member repeats one.</summary>
-    public void PassOn(ReadOnlySpan<byte> message, bool isNew)
+    public void PassOn(ReadOnlySpan<byte> message, bool isNew, in LongEventPlace place = default)
     {
         if (message[0] == (byte)SerfMessageType.Query)
         {
@@ -114,17 +114,19 @@ internal sealed class BroadcastQueues : NodePart
                 OnEventQueued(message);
             }
         }
-        else if (isNew)
+        else
         {
-            _longEvents.Add(message, isOwn: false);
+            _longEvents.PassOn(message, isNew, place);
         }
     }
+
+    public void Handle(LongEventReceipt receipt) => _longEvents.Handle(receipt);
 
     private void AddEvent(ReadOnlySpan<byte> message)
     {
         if (message.Length > MessageSizeMax)
         {
-            _longEvents.Add(message, isOwn: true);
+            _longEvents.Add(message);
             _longEventAt = Node.Swim.Now;
         }
         else
@@ -191,7 +193,7 @@ internal sealed class BroadcastQueues : NodePart
 
     /// <summary>One more event of this size would push out another that no member has received yet.</summary>
     public bool IsFullOfUnsentEvents(int size) =>
-        size > MessageSizeMax ? _longEvents.IsFull : _tree.IsFullOfUnsent;
+        size > MessageSizeMax ? _longEvents.Sender.IsFull : _tree.IsFullOfUnsent;
 
     /// <summary>
     /// Drops old messages when a first peer comes to a node that was alone. Old queries have ended, and the

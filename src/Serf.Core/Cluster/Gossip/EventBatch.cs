@@ -33,12 +33,22 @@ internal static class EventBatch
 
         for (parts = new(content.Written); !parts.Rest.IsEmpty;)
         {
-            if (parts.Text() is not [(byte)SerfMessageType.UserEvent, ..] || parts.IsDamaged)
+            if (!IsEvent(parts.Text()) || parts.IsDamaged)
             {
                 return false;
             }
         }
 
         return true;
+    }
+
+    private static bool IsEvent(ReadOnlySpan<byte> message)
+    {
+        if (message is [(byte)SerfMessageType.TreeEvent, ..])
+        {
+            return LongEventPlace.TryRead(message[1..], out _, out _);
+        }
+
+        return message is [(byte)SerfMessageType.UserEvent, ..];
     }
 }

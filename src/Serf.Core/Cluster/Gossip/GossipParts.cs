@@ -8,14 +8,13 @@ internal sealed class GossipParts
     public GossipParts(NodeContext node, IMemberView members)
     {
         Peers = new PeerClient(node);
-        LongEventSender longEvents = new(node, Peers, members);
-        Broadcasts = new BroadcastQueues(node, members, longEvents);
-        LongEvents = longEvents;
+        LongEvents = new LongEventTree(node, Peers, members);
+        Broadcasts = new BroadcastQueues(node, members, LongEvents);
     }
 
     public PeerClient Peers { get; }
 
     public BroadcastQueues Broadcasts { get; }
 
-    public NodePart LongEvents { get; }
+    public LongEventTree LongEvents { get; }
 }

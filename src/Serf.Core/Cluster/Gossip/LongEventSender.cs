@@ -14,11 +14,13 @@ namespace Serf.Cluster.Gossip;
 
 /// <summary>
 /// Sends user events that no packet can carry (<c>docs/protocol/events.md#long-events</c>). They travel
-/// over connections: from the sender to all members, or to some at random where there are many, and then from
-/// each receiver to as many members as gossip would reach. One request is open for each member, and the next one
-/// carries the events that have waited for it.
+/// over connections: to the children in a <see cref="LongEventTree"/>, or to random members, which spread them
+/// further. One request is open for each member, and the next one carries the events that have waited for it.
 /// </summary>
-internal sealed class LongEventSender(NodeContext node, PeerClient peers, IMemberView members) : NodePart(node)
+/// <param name="onChildReceived">A child has confirmed a call with the event of this branch.</param>
+internal sealed class LongEventSender(
+    NodeContext node, PeerClient peers, IMemberView members, Action<LongEventBranch, ClusterMember> onChildReceived)
+    : NodePart(node)
 {
     /// <summary>Events that no member has received yet, above which this node refuses its own.</summary>
     public const int UnsentCountMax = 256;
@@ -48,17 +50,50 @@ internal sealed class LongEventSender(NodeContext node, PeerClient peers, IMembe
     public long DroppedCount { get; private set; }
 
     /// <param name="isOwn">This node is the sender of the event.</param>
-    public void Add(ReadOnlySpan<byte> message, bool isOwn)
+    public LongEvent NewEvent(ReadOnlySpan<byte> message, bool isOwn)
     {
-        int count = BroadcastQueue.RetransmitLimit(Node.Swim.Options.RetransmitMultiplier, members.Count);
         _ = WireCodec.Read(message[1..], out UserEventMessage read);
-        LongEvent added = new(message.ToArray(), read.LamportTime, EventOrigin.Read(read.Origin))
+        return new LongEvent(message.ToArray(), read.LamportTime, EventOrigin.Read(read.Origin))
         {
+            IsOwn = isOwn,
+
             // In a small cluster the sender reaches all members. Other nodes need not repeat its state exchanges.
             SendsStates = isOwn || members.Count > TargetCount,
-            AddedAt = Node.Swim.Now,
         };
-        Draw(added, isOwn ? Math.Max(count, TargetCount) : count);
+    }
+
+    /// <summary>Sends a new event to the children of this node.</summary>
+    public void SendDown(LongEvent added, LongEventBranch branch)
+    {
+        added.Branch = branch;
+        added.Targets.AddRange(branch.Children);
+        added.Drawn.AddRange(branch.Children);
+        if (branch.Parent is { } parent)
+        {
+            added.Drawn.Add(parent);
+        }
+
+        Queue(added);
+    }
+
+    /// <summary>Sends an event to as many further members as gossip would reach.</summary>
+    public void Spread(LongEvent added)
+    {
+        bool isWaiting = added.Targets.Count > 0;
+        int count = BroadcastQueue.RetransmitLimit(Node.Swim.Options.RetransmitMultiplier, members.Count);
+        Draw(added, added.IsOwn ? Math.Max(count, TargetCount) : count);
+        if (isWaiting)
+        {
+            (added.AddedAt, DueAt) = (Node.Swim.Now, default);
+        }
+        else
+        {
+            Queue(added);
+        }
+    }
+
+    private void Queue(LongEvent added)
+    {
         if (added.Targets.Count == 0)
         {
             return;
@@ -77,7 +112,8 @@ internal sealed class LongEventSender(NodeContext node, PeerClient peers, IMembe
         // Connections are opened by Advance only, because a long event may arrive in the middle of the gossip
         // layer's work.
         _waiting.Add(added);
-        _unsentCount++;
+        added.AddedAt = Node.Swim.Now;
+        _unsentCount += added.IsUnsent ? 1 : 0;
         DueAt = default;
     }
 
@@ -167,9 +203,17 @@ internal sealed class LongEventSender(NodeContext node, PeerClient peers, IMembe
         int count = 0;
         for (; count < batch.Count && content.Length < sizeMax; count++)
         {
+            LongEvent next = batch[count];
+            if (next.Branch is { } branch)
+            {
+                Node.Scratch.Clear();
+                branch.PlaceOf(member).Write(next.Message, Node.Scratch);
+                Varint.WriteText(Node.Scratch.Written, content);
+                continue;
+            }
+
             // Several nodes send each event. A store that falls behind gets only the last one of each sender, notices
             // the gap, and fetches the rest once.
-            LongEvent next = batch[count];
             if (!member.AnnouncesStore || now <= next.AddedAt + patience || batch.FindIndex(count, next.Precedes) < 0)
             {
                 Varint.WriteText(next.Message, content);
@@ -206,6 +250,16 @@ internal sealed class LongEventSender(NodeContext node, PeerClient peers, IMembe
         lane.FailureCount = error is null ? 0 : lane.FailureCount + 1;
         foreach (LongEvent sent in batch)
         {
+            if (error is not null)
+            {
+                // The retry may go to a member that is no child.
+                sent.Branch = null;
+            }
+            else if (sent.Branch is { } branch)
+            {
+                onChildReceived(branch, member);
+            }
+
             // Retry once, with another member if there is one: each receiver passes the event on.
             if (sent.Targets.Remove(member) && error is not null && !sent.Retried.Contains(member))
             {
@@ -263,35 +317,5 @@ internal sealed class LongEventSender(NodeContext node, PeerClient peers, IMembe
 
         /// <summary>When the next request may begin; never while one is open.</summary>
         public Instant DueAt { get; set; } = Instant.Never;
-    }
-
-    private sealed class LongEvent(byte[] message, ulong time, EventOrigin origin)
-    {
-        public byte[] Message => message;
-
-        /// <summary>Whether this node starts a state exchange with members that need one.</summary>
-        public required bool SendsStates { get; init; }
-
-        public required Instant AddedAt { get; init; }
-
-        /// <summary>No member has received it from this node yet.</summary>
-        public bool IsUnsent { get; set; } = true;
-
-        /// <summary>All members that were ever picked: a few dozen at most.</summary>
-        public List<ClusterMember> Drawn { get; } = [];
-
-        /// <summary>The members that have not received it yet.</summary>
-        public List<ClusterMember> Targets { get; } = [];
-
-        /// <summary>Those for which a failure is not followed by another attempt.</summary>
-        public List<ClusterMember> Retried { get; } = [];
-
-        private ulong Time => time;
-
-        private EventOrigin Origin => origin;
-
-        /// <summary>A store that gets the other event looks for this one.</summary>
-        public bool Precedes(LongEvent other) =>
-            origin.IsKnown && other.Origin.IsKnown && origin.Sender == other.Origin.Sender && time < other.Time;
     }
 }

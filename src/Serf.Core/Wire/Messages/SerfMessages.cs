@@ -361,6 +361,8 @@ internal enum SerfMessageType : byte
     EventBatch = 223,
     JobRelay = 224,
     KeptTable = 225,
+    TreeEvent = 226,
+    TreeReceipt = 227,
 }
 
 /// <summary>

@@ -258,6 +258,8 @@ internal static class MessageDecoder
             SerfMessageType.Call => ("call", ReadOwn(type, body, decoded, depth)),
             SerfMessageType.EventBatch => ("eventBatch", ReadOwn(type, body, decoded)),
             SerfMessageType.KeptTable => ("keptTable", ReadOwn(type, body, decoded)),
+            SerfMessageType.TreeEvent => ("treeEvent", ReadOwn(type, body, decoded, depth)),
+            SerfMessageType.TreeReceipt => ("treeReceipt", ReadOwn(type, body, decoded)),
             _ when JobMessage.HasType(type) =>
                 JobMessageDecoder.Read(type, body, decoded),
             _ => ((string?)null, (string?)null),
@@ -413,6 +415,41 @@ internal static class MessageDecoder
         return EventBatch.TryUnpack(body, content) ? [new("Size", (long)content.Length)] : null;
     }
 
+    private static List<DecodedField>? ReadIndirect(ReadOnlySpan<byte> body)
+    {
+        if (!IndirectMessage.TryRead(body, out IndirectMessage indirect))
+        {
+            return null;
+        }
+
+        return
+        [
+            new(indirect.IsForwarded ? "Relay" : "To", ByteString.Copy(indirect.Node)),
+            ReadInner("inner", indirect.Inner, depth: 0),
+        ];
+    }
+
+    private static List<DecodedField>? ReadTreeEvent(ReadOnlySpan<byte> body, int depth)
+    {
+        if (!LongEventPlace.TryRead(body, out LongEventPlace place, out ReadOnlySpan<byte> userEvent))
+        {
+            return null;
+        }
+
+        return
+        [
+            new("Token", place.Token),
+            new("MemberSum", (long)place.MemberSum),
+            new("Position", (long)place.Position),
+            ReadInner("inner", userEvent, depth),
+        ];
+    }
+
+    private static List<DecodedField>? ReadTreeReceipt(ReadOnlySpan<byte> body) =>
+        LongEventReceipt.Read(body) is { } receipt
+            ? [new("From", (long)receipt.From), new("Count", (long)receipt.Tokens.Count)]
+            : null;
+
     /// <summary>Decodes a Serf message, or shows the raw bytes if they are not one.</summary>
     private static DecodedField ReadInner(string key, ReadOnlySpan<byte> message, int depth)
     {
@@ -447,13 +484,11 @@ internal static class MessageDecoder
             SerfMessageType.Once => VoteMessageDecoder.Message(body),
             SerfMessageType.OutputRequest => ReadOutputRequest(body),
             SerfMessageType.OutputResponse => ReadOutputPiece(body),
-            SerfMessageType.Indirect when IndirectMessage.TryRead(body, out IndirectMessage indirect) =>
-            [
-                new(indirect.IsForwarded ? "Relay" : "To", ByteString.Copy(indirect.Node)),
-                ReadInner("inner", indirect.Inner, depth: 0),
-            ],
+            SerfMessageType.Indirect => ReadIndirect(body),
             SerfMessageType.Call => ReadCall(body, depth),
             SerfMessageType.EventBatch => ReadBatch(body),
+            SerfMessageType.TreeEvent => ReadTreeEvent(body, depth),
+            SerfMessageType.TreeReceipt => ReadTreeReceipt(body),
             SerfMessageType.KeptTable or SerfMessageType.RetiredVoteRequest or SerfMessageType.RetiredVoteResponse =>
                 [new("Size", (long)body.Length)],
             SerfMessageType.PieceRequest when PieceRequest.Read(body) is { } request =>

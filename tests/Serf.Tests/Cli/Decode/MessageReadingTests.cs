@@ -180,6 +180,7 @@ public sealed class MessageReadingTests
         {"message":"indirect","fields":{"Relay":"n2","inner":
         {"message":"runsRequest","fields":{"Token":5,"Event":"3-0000000000000004","Retry":0,"OutputSize":64,"Node":"n1"}}}}
         """)]
+    [InlineData("e3" + "07000000" + "0500000000000000", """{"message":"treeReceipt","fields":{"From":7,"Count":1}}""")]
     [InlineData("dd000bffff", """{"message":"filePiece","fields":{"Status":"piece","Number":11,"Size":2}}""")]
     [InlineData(
         "ca0503040040" + "6e31",
