@@ -315,7 +315,11 @@ public sealed class HandlerLimitTests
         foreach ((string text, TimeSpan time) in _limits)
         {
             last = (text, run(time));
-            if (printed.All(output => last.Lines.Contains(Output + output)))
+
+            // A run that should succeed can also exceed a short limit between its last output and its exit.
+            int lateCount = last.Lines.Count(
+                static line => line.Contains("exceeded its timeout", StringComparison.Ordinal));
+            if (lateCount <= 1 && printed.All(output => last.Lines.Contains(Output + output)))
             {
                 break;
             }
