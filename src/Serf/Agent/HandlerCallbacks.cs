@@ -1,4 +1,5 @@
 using System;
+using Serf.Agent.Files;
 using Serf.Agent.Lifecycle;
 using Serf.Agent.Store;
 using Serf.Cluster;
@@ -21,6 +22,9 @@ internal sealed class HandlerCallbacks(
     EventRouter router, AgentStore? store, Action<Action> runOnDisk, AgentNotices notices, ILog log, IMetrics metrics)
     : IHandlerObserver
 {
+    // While events arrive, it has work once a second.
+    private readonly DiskWorker _background = new("progress", idleMilliseconds: 2000);
+
     public void Ran(byte[] command, TimeSpan time) =>
         metrics.Add(Metric.HandlerTimes, command.AsSpan(0, command.Length - 1), time.TotalMilliseconds);
 
@@ -30,6 +34,8 @@ internal sealed class HandlerCallbacks(
         store!.Read(position, (events, next, lostCount) => router.Link.Fill(queue, events, next, lostCount));
 
     public void RunOnDisk(Action work) => runOnDisk(work);
+
+    public void RunInBackground(Action work) => _background.Run(work);
 
     public void RunOnWorkQueue(Action<IWorkQueue, Instant> work) =>
         router.Loop.Post(now => work(router.Node.WorkQueue, now));

@@ -20,6 +20,7 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
 
     private readonly SimAgent _agent;
     private readonly Lane _inbox;
+    private readonly Lane _background;
     private readonly HandlerScheduler _scheduler;
     private readonly WatchedWorkQueue _workQueue;
     private Instant _wakeAt = Instant.Never;
@@ -31,6 +32,7 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
     {
         (_agent, _end) = (agent, agent.Store?.Events.End ?? 0);
         _inbox = Lane.ToThread(World, agent.Host);
+        _background = Lane.ToDisk(World, agent.Host);
         _workQueue = new WatchedWorkQueue(agent);
         _scheduler = new HandlerScheduler(this, this, queueDepthMax: 64, this)
         {
@@ -196,6 +198,8 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
         });
 
     void IHandlerObserver.RunOnDisk(Action work) => _agent.Store!.RunSynced(work);
+
+    void IHandlerObserver.RunInBackground(Action work) => _background.Post(work);
 
     void IHandlerObserver.RunOnWorkQueue(Action<IWorkQueue, Instant> work) => _agent.Post(now => work(_workQueue, now));
 

@@ -43,7 +43,7 @@ internal sealed class AgentStore : IKeptHost, IStoreRunner, IStoredResults
     public void Start()
     {
         Machine machine = _agent.Machine;
-        Events.Synced = () => _agent.Handlers.Do(static scheduler => scheduler.Table.SaveCheckpoints());
+        Events.Synced = () => _agent.Handlers.Do(static scheduler => scheduler.Checkpoints.OnStoreSynced());
         Events.FirstNeeded = () => _agent.Handlers.FirstNeeded;
         _agent.Host.Serf.KeepMembers(machine.StateFiles, Machine.MembersFile, WriteState, _agent.Now, machine.Place);
         _agent.Link.OpenRecords(new RecordDisk(machine), $"boot {machine.Slot}.{machine.Boot}", _agent.Host);

@@ -13,9 +13,20 @@ internal sealed class SimCheckpoints(Func<string?> fault, Func<bool> syncFault) 
     /// <summary>Is told when the progress of a handler has reached the disk.</summary>
     public Action<HandlerKey>? Synced { get; init; }
 
+    /// <summary>The syncs of all files.</summary>
+    public int SyncCount { get; private set; }
+
     /// <summary>Some progress of the handler with this command has reached the disk.</summary>
     public bool HasSynced(string command) =>
         _files.Exists(file => file.Key.Command == command && file.Synced.Length > 0);
+
+    /// <summary>The position at which the handler with this command would resume after a power failure.</summary>
+    public ulong SyncedPlaceOf(string command)
+    {
+        HandlerProgress progress = new();
+        _ = progress.TryRead(_files.Single(file => file.Key.Command == command).Synced);
+        return progress.First;
+    }
 
     public HandlerCheckpoint Create(HandlerKey key) => new Checkpoint(this, key);
 
@@ -95,6 +106,7 @@ internal sealed class SimCheckpoints(Func<string?> fault, Func<bool> syncFault) 
                 return "sync: input/output error";
             }
 
+            all.SyncCount++;
             File.Synced = File.Content;
             if (File.Content.Length > 0)
             {

@@ -12,6 +12,9 @@ internal abstract class HandlerCheckpoint(HandlerKey key) : IDisposable
     /// <summary>The handler is no longer configured.</summary>
     public bool IsRemoved { get; set; }
 
+    /// <summary>The handler has saved it since its last sync began, for a run or another change of its own.</summary>
+    public bool IsBusy { get; set; }
+
     public HandlerProgress Progress { get; } = new();
 
     /// <summary>Writes the state if it has changed.</summary>

@@ -24,6 +24,8 @@ internal sealed class HandlerScheduler(
 
     public HandlerTable Table { get; } = new(observer, host, queueDepthMax);
 
+    public CheckpointSchedule Checkpoints => field ??= new(Table, Observer, Host);
+
     public KeptRuns Kept => field ??= new(Table, Records);
 
     /// <summary>It runs on the same thread, and follows the settings and the end of the handlers.</summary>
@@ -444,6 +446,7 @@ internal sealed class HandlerScheduler(
         GiveBackRemovedFetches();
         long next = Math.Min(ShareJobs(), Records.Advance());
         next = Math.Min(next, Commands.EndMigrationWaits());
+        next = Math.Min(next, Checkpoints.Advance());
         if (!IsSerial)
         {
             next = Math.Min(next, MemberOrder.Advance(Host.Now));

@@ -176,15 +176,21 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
     public void SaveCheckpoints()
     {
         List<HandlerCheckpoint> checkpoints = AllCheckpoints();
-        foreach (HandlerCheckpoint checkpoint in checkpoints)
-        {
-            checkpoint.Restore();
-            Save(checkpoint);
-        }
-
+        SaveForSync(checkpoints);
         if (checkpoints.Count > 0)
         {
             observer.RunOnDisk(() => checkpoints.ForEach(Sync));
+        }
+    }
+
+    /// <summary>Writes checkpoints that the caller is about to sync.</summary>
+    public void SaveForSync(List<HandlerCheckpoint> checkpoints)
+    {
+        foreach (HandlerCheckpoint checkpoint in checkpoints)
+        {
+            checkpoint.Restore();
+            Report(checkpoint.Save());
+            checkpoint.IsBusy = false;
         }
     }
 
@@ -202,7 +208,11 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
         }
     }
 
-    public void Save(HandlerCheckpoint checkpoint) => Report(checkpoint.Save());
+    public void Save(HandlerCheckpoint checkpoint)
+    {
+        checkpoint.IsBusy = true;
+        Report(checkpoint.Save());
+    }
 
     public void Sync(HandlerCheckpoint checkpoint) => Report(checkpoint.Sync());
 
@@ -244,7 +254,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
         Application = handler.Application,
     };
 
-    private List<HandlerCheckpoint> AllCheckpoints()
+    public List<HandlerCheckpoint> AllCheckpoints()
     {
         List<HandlerCheckpoint> checkpoints = [.. _unusedCheckpoints];
         foreach (HandlerQueue queue in _queues)

@@ -46,6 +46,9 @@ internal interface IHandlerObserver
     /// </summary>
     void RunOnDisk(Action work) => work();
 
+    /// <summary>Runs work that blocks on the disk, on a thread for which no sender waits. Any thread.</summary>
+    void RunInBackground(Action work) => work();
+
     /// <summary>Schedules work on the work queue on the node's thread, in the order of the calls.</summary>
     void RunOnWorkQueue(Action<IWorkQueue, Instant> work)
     {

@@ -1,4 +1,5 @@
 using System;
+using System.Threading;
 using Microsoft.Win32.SafeHandles;
 using Serf.Cluster.Handlers;
 using Serf.Linux.Interop;
@@ -13,6 +14,7 @@ namespace Serf.Agent.Handlers;
 internal sealed class CheckpointFile(CheckpointDirectory directory, HandlerKey key) : HandlerCheckpoint(key)
 {
     private readonly byte[] _written = new byte[HandlerProgress.StoredSize];
+    private readonly Lock _syncLock = new();
     private HandlerKey? _writtenKey;
     private bool _isSetAside;
     private string _path = "";
@@ -59,6 +61,44 @@ internal sealed class CheckpointFile(CheckpointDirectory directory, HandlerKey k
 
     public override string? Sync()
     {
+        // Otherwise a thread would take the file for synced while the sync of another is still under way.
+        lock (_syncLock)
+        {
+            return SyncIfChanged();
+        }
+    }
+
+    /// <summary>The event store recreates the directory if it was deleted.</summary>
+    public override void Restore()
+    {
+        if (_file is { } file && Libc.IsDeleted(DescriptorOf(file)) && Open(_path) is { } fresh)
+        {
+            file.Dispose();
+            _copy?.Dispose();
+            _file = fresh;
+            _copy = Open(_copyPath);
+            _written.AsSpan().Clear();
+            _writtenKey = null;
+        }
+    }
+
+    public override void Dispose()
+    {
+        _file?.Dispose();
+        _copy?.Dispose();
+        (_file, _copy) = (null, null);
+    }
+
+    private static int DescriptorOf(SafeFileHandle file) => (int)file.DangerousGetHandle();
+
+    private static SafeFileHandle? Open(string path)
+    {
+        int descriptor = CheckpointDirectory.OpenFile(path);
+        return descriptor < 0 ? null : new SafeFileHandle(descriptor, ownsHandle: true);
+    }
+
+    private string? SyncIfChanged()
+    {
         if (_isSynced || _file is not { } file)
         {
             return null;
@@ -91,35 +131,6 @@ internal sealed class CheckpointFile(CheckpointDirectory directory, HandlerKey k
                 file.DangerousRelease();
             }
         }
-    }
-
-    /// <summary>The event store recreates the directory if it was deleted.</summary>
-    public override void Restore()
-    {
-        if (_file is { } file && Libc.IsDeleted(DescriptorOf(file)) && Open(_path) is { } fresh)
-        {
-            file.Dispose();
-            _copy?.Dispose();
-            _file = fresh;
-            _copy = Open(_copyPath);
-            _written.AsSpan().Clear();
-            _writtenKey = null;
-        }
-    }
-
-    public override void Dispose()
-    {
-        _file?.Dispose();
-        _copy?.Dispose();
-        (_file, _copy) = (null, null);
-    }
-
-    private static int DescriptorOf(SafeFileHandle file) => (int)file.DangerousGetHandle();
-
-    private static SafeFileHandle? Open(string path)
-    {
-        int descriptor = CheckpointDirectory.OpenFile(path);
-        return descriptor < 0 ? null : new SafeFileHandle(descriptor, ownsHandle: true);
     }
 
     private string Error(int error) => $"write {_path}: {Errno.Text(error)}";

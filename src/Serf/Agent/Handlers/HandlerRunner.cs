@@ -135,9 +135,8 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
         Start();
     }
 
-    /// <summary>Writes the checkpoints of all handlers, so that they survive a power failure. Any
-    /// thread.</summary>
-    public void SaveCheckpoints() => _inbox.Post(Loop.Table.SaveCheckpoints);
+    /// <summary>The event store has synced new records, so the checkpoints of handlers follow. Any thread.</summary>
+    public void OnStoreSynced() => _inbox.Post(() => Loop.Scheduler.Checkpoints.OnStoreSynced());
 
     /// <summary>
     /// Calls <see cref="IHandlerObserver.Drained"/> once, when every waiting event has been passed to its

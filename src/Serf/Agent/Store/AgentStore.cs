@@ -111,7 +111,7 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
     /// <param name="handlers">Their checkpoints are written after the events that they are about.</param>
     public void Start(NodeLoop loop, HandlerRunner handlers)
     {
-        Events.Synced = () => handlers.SaveCheckpoints();
+        Events.Synced = handlers.OnStoreSynced;
         Events.FirstNeeded = () => handlers.FirstNeeded;
         _loop = loop;
         _thread.Start();

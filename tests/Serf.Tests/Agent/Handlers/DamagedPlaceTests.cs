@@ -69,7 +69,7 @@ public sealed class DamagedPlaceTests : StoredHandlerFixture
         Send(1);
         Await(3);
         Assert.Null(Store.Sync());
-        Runner.SaveCheckpoints();
+        Runner.Do(static scheduler => scheduler.Table.SaveCheckpoints());
         Restart(handler);
         Send(1);
         Await(4);

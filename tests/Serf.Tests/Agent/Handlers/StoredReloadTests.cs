@@ -22,7 +22,7 @@ public sealed class StoredReloadTests : StoredHandlerFixture
         {
             while (!Volatile.Read(ref isOver))
             {
-                Runner.SaveCheckpoints();
+                Runner.Do(static scheduler => scheduler.Table.SaveCheckpoints());
                 _ = Runner.Ask();
             }
         });
