@@ -83,6 +83,9 @@ internal sealed class SimWorld
     /// </summary>
     public int VerifyInterval => IsReplay ? 1 : 4 * Options.NodeCount;
 
+    /// <summary>False while a test counts the work of the nodes, to which verifying would add.</summary>
+    public bool Verifies { get; set; } = true;
+
     /// <summary>The log goes to the terminal.</summary>
     public bool IsReplay => Log == Print;
 

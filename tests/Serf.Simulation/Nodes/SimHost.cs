@@ -379,7 +379,7 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
     private void Run(Action work)
     {
         work();
-        if (++_stepCount % _world.VerifyInterval == 0)
+        if (++_stepCount % _world.VerifyInterval == 0 && _world.Verifies)
         {
             Serf.Verify();
             _agent?.Link.Results.Verify();

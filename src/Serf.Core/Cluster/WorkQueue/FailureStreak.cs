@@ -1,5 +1,4 @@
 using System;
-using System.Linq;
 using Serf.Cluster.History;
 using Serf.Primitives;
 
@@ -29,6 +28,7 @@ internal sealed class FailureStreak
     private static readonly ByteString _cannotStart = ByteString.FromText(FailureText.CannotStart);
 
     private JobSet _jobs = [];
+    private LatestJob _latest = new();
     private long _failureCount;
     private Instant _since;
     private int _restartCount;
@@ -44,7 +44,7 @@ internal sealed class FailureStreak
     public bool IsLasting { get; private set; }
 
     /// <summary>The job whose state has changed last, or the last that could not start; null if none fails.</summary>
-    public Job? Last => _jobs.MaxBy(static job => job.State.At) ?? _unstarted;
+    public Job? Last => _latest.Find(_jobs) ?? _unstarted;
 
     /// <summary>A job has a new state.</summary>
     /// <param name="before">The state that this node has known until now.</param>
@@ -55,6 +55,11 @@ internal sealed class FailureStreak
         {
             Forget(job);
             return;
+        }
+
+        if (_jobs.Contains(job))
+        {
+            _latest.Add(job);
         }
 
         long count = FailuresBetween(before, job.State);
@@ -75,6 +80,7 @@ internal sealed class FailureStreak
 
         _unstarted = CannotStart(job.State) ? job : null;
         _jobs.Add(job);
+        _latest.Add(job);
         _failureCount += count;
 
         // A node that has just started or joined would otherwise be green until several more retries have failed.
@@ -94,6 +100,7 @@ internal sealed class FailureStreak
     public void Forget(Job job)
     {
         bool hasFailed = _jobs.Remove(job);
+        _latest.Remove(job);
 
         // A handler that cannot start is no fault of this job, and runs none of the others either.
         if (_unstarted is not null)
@@ -119,6 +126,7 @@ internal sealed class FailureStreak
         if (_jobs.Count > 0)
         {
             _jobs = [];
+            _latest = new();
         }
 
         _failureCount = 0;

@@ -38,6 +38,9 @@ internal sealed class QueueAdministration(
 
     public int HeldCount => attempts.AwaitedCount;
 
+    /// <inheritdoc cref="LeaseRequester.VisitCount"/>
+    public long VisitCount => requester.VisitCount;
+
     public bool ReliesOnOtherStores => table.Journal is null && registry.HasLiveStore;
 
     public bool HasSuccessor =>
@@ -84,8 +87,13 @@ internal sealed class QueueAdministration(
 
     public QueueSummary? Summarize(ByteString name, Instant now)
     {
-        unhandled?.Refresh(now);
-        return table.Find(name) is { } queue && IsShown(queue) ? Summarize(queue, now) : null;
+        if (table.Find(name) is not { } queue)
+        {
+            return null;
+        }
+
+        unhandled?.Refresh(queue, now);
+        return IsShown(queue) ? Summarize(queue, now) : null;
     }
 
     public int CountOpen(ByteString name) => table.Find(name) is { } queue ? OpenCountOf(queue) : 0;

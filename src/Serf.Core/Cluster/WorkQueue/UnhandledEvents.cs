@@ -26,12 +26,11 @@ internal sealed class UnhandledEvents(NodeContext node, JobTable table, StoreWri
 
     private readonly long _ageMax = (long)ageMax.TotalMilliseconds;
     private long? _clockOffset;
-    private ulong _tombstoneSum;
 
     /// <summary>Runs when a name has a range that <see cref="EventRange.IsStale"/>.</summary>
     public Action<JobQueue>? OnStale { get; set; }
 
-    /// <summary>The names with events that can still become jobs. Call <see cref="Refresh"/> first.</summary>
+    /// <summary>The names whose events can still become jobs. Call <see cref="Refresh(Instant)"/> first.</summary>
     public IEnumerable<JobQueue> Names => Queues.Where(queue => queue.Waiting!.CountAt(Node.WallTime) > 0);
 
     private IEnumerable<JobQueue> Queues => table.Queues.Where(static queue => queue.HasWaiting);
@@ -153,33 +152,43 @@ internal sealed class UnhandledEvents(NodeContext node, JobTable table, StoreWri
     public void Refresh(Instant now)
     {
         FollowClock(now);
-        bool hasNewTombstones = _tombstoneSum != table.Completions.Sums.Total;
-        _tombstoneSum = table.Completions.Sums.Total;
         DueAt = Instant.Never;
         foreach (JobQueue queue in table.Queues.FindAll(static one => one.HasWaiting))
         {
-            WaitingRanges waiting = queue.Waiting!;
-            int countBefore = waiting.CountAt(wallTime: 0);
-            waiting.RemoveCopies(HasExpired);
-            DropUnstored(waiting);
-            if (hasNewTombstones && !queue.IsDeclared)
-            {
-                DropCancelled(waiting);
-            }
-
-            if (waiting.CountAt(wallTime: 0) != countBefore)
-            {
-                table.OnChanged(queue);
-            }
-
+            Refresh(queue, now);
             DueAt = now + _refreshInterval;
+        }
+    }
+
+    /// <summary>The same for one name.</summary>
+    public void Refresh(JobQueue queue, Instant now)
+    {
+        if (queue.Waiting is not { IsEmpty: false } waiting)
+        {
+            return;
+        }
+
+        FollowClock(now);
+        int countBefore = waiting.CountAt(wallTime: 0);
+        waiting.RemoveCopies(HasExpired);
+        DropUnstored(waiting);
+        if (waiting.TombstoneSum != table.Completions.Sums.Total && !queue.IsDeclared)
+        {
+            waiting.TombstoneSum = table.Completions.Sums.Total;
+            DropCancelled(waiting);
+        }
+
+        if (waiting.CountAt(wallTime: 0) != countBefore)
+        {
+            table.OnChanged(queue);
         }
     }
 
     public override void Advance(Instant now) => Refresh(now);
 
     /// <returns>Null unless the event waits, and is among the newest of its name.</returns>
-    public JobInfo? Find(EventId id) => Queues.SelectMany(List).FirstOrDefault(one => one.Id == id);
+    public JobInfo? Find(EventId id) =>
+        Queues.Where(queue => queue.Waiting!.IsInMemory(id)).SelectMany(List).FirstOrDefault(one => one.Id == id);
 
     /// <summary>The newest waiting events, oldest first.</summary>
     public IEnumerable<JobInfo> List(JobQueue queue)

@@ -51,6 +51,9 @@ internal sealed class WaitingRanges
     /// <summary>Events that the store has dropped while they waited, since this agent's start.</summary>
     public ulong DroppedCount { get; set; }
 
+    /// <summary>The sum of the table's tombstones when the cancelled events were last taken out.</summary>
+    public ulong TombstoneSum { get; set; }
+
     public bool IsEmpty => Ranges.Count == 0 && _copies.Count == 0;
 
     /// <summary>No event has a later Lamport time.</summary>
@@ -70,6 +73,25 @@ internal sealed class WaitingRanges
         .Concat(_copies.Keys.Take(1).Select(static id => id.Time)).DefaultIfEmpty(ulong.MaxValue).Min();
 
     public bool HasCopy(EventId id) => _copies.ContainsKey(id);
+
+    /// <summary>The event is among the <see cref="Copies"/>, or is <see cref="Listed"/>.</summary>
+    public bool IsInMemory(EventId id)
+    {
+        if (HasCopy(id))
+        {
+            return true;
+        }
+
+        foreach (WaitingEvent listed in _listed)
+        {
+            if (listed.Event.LamportTime == id.Time && listed.Event.Id == id)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     public int CountAt(long wallTime)
     {
