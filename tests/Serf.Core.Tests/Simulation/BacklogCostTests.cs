@@ -16,6 +16,7 @@ public sealed class BacklogCostTests(ITestOutputHelper output)
     private const int SmallBacklog = 300;
     private const int FurtherBacklog = 30 * PassedJobs.RangeSize;
     private const int QuickCount = 300;
+    private const double Interval = 0.01;
 
     private static readonly ByteString _quick = ByteString.FromText("quick");
 
@@ -38,9 +39,8 @@ public sealed class BacklogCostTests(ITestOutputHelper output)
         fleet.AddBacklog(name, FurtherBacklog);
         long large = fleet.VisitsOfQuickJob();
 
-        // A few times a second, a free worker looks whether such a backlog has come to suit it.
         output.WriteLine($"cost: {small} and {large} visits");
-        Assert.InRange(large, 1, small + (FurtherBacklog / 20));
+        Assert.InRange(large - small, -FurtherBacklog / 20, FurtherBacklog / 20);
     }
 
     [Fact]
@@ -128,16 +128,20 @@ public sealed class BacklogCostTests(ITestOutputHelper output)
 
         public long VisitsOfQuickJob()
         {
+            // A free worker looks at a backlog on a timer, also while no job comes.
+            long countAtStart = VisitCount;
+            Cluster.Run(QuickCount * Interval);
             long countBefore = VisitCount;
+            long idleCount = countBefore - countAtStart;
             _quickCount = 0;
             for (int index = 0; index < QuickCount; index++)
             {
                 Send(_quick);
-                Cluster.Run(0.01);
+                Cluster.Run(Interval);
             }
 
             Cluster.RunUntil(() => _quickCount == QuickCount ? null : "quick jobs wait", seconds: 3);
-            return (VisitCount - countBefore) / QuickCount;
+            return (VisitCount - countBefore - idleCount) / QuickCount;
         }
 
         private void Send(ByteString wireName) => Sender.Send(

@@ -57,6 +57,14 @@ internal sealed class JobQueue(ByteString name)
 
     public JobSet Failed { get; } = [];
 
+    public LatestJob LatestFailed { get; } = new();
+
+    /// <summary>The open jobs that have files.</summary>
+    public JobSet WithFiles { get; } = [];
+
+    /// <summary>The open and failed jobs that have a signature.</summary>
+    public int SignedCount { get; set; }
+
     /// <summary>The open jobs whose phase is <see cref="JobPhase.Running"/>.</summary>
     public JobSet Running { get; } = [];
 

@@ -21,6 +21,9 @@ internal sealed class JobSet : IReadOnlyCollection<Job>
 
     public int Count { get; private set; }
 
+    /// <summary>The jobs that all enumerations have returned. With it, tests bound the cost of a step.</summary>
+    public long VisitCount { get; private set; }
+
     public Job? Min => Count == 0 ? null : _pages[0][0];
 
     public Job? Max => Count == 0 ? null : _pages[^1][^1];
@@ -91,6 +94,7 @@ internal sealed class JobSet : IReadOnlyCollection<Job>
                     yield break;
                 }
 
+                VisitCount++;
                 yield return jobs[index];
             }
         }
@@ -106,6 +110,7 @@ internal sealed class JobSet : IReadOnlyCollection<Job>
             {
                 if (_pages[page][index].Id.Time <= last)
                 {
+                    VisitCount++;
                     yield return _pages[page][index];
                 }
             }

@@ -60,6 +60,8 @@ internal sealed partial class JobTable
 
         Invariant.Holds(runningCount == queue.Running.Count, "only running jobs are listed as running");
         Invariant.Holds(queue.RetryingCount == queue.Open.Count(static job => job.State.AwaitsRetry));
+        Invariant.Holds(queue.SignedCount == queue.Open.Concat(queue.Failed).Count(static job => job.IsSigned));
+        Invariant.Holds(queue.WithFiles.SequenceEqual(queue.Open.Where(static job => job.Files is not null)));
         Invariant.Holds(queue.Size == totals.Size - sizeBefore, "the size of a queue is that of its jobs");
         queue.Pages.Verify();
     }

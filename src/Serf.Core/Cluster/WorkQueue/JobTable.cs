@@ -74,10 +74,26 @@ internal sealed partial class JobTable(long room)
         }
     }
 
-    /// <summary>The events of the open and the failed jobs, and the copies of waiting events.</summary>
-    public IEnumerable<UserEvent> Events() => Queues.SelectMany(static queue => queue.Open.Concat(queue.Failed)
+    /// <summary>The sum of <see cref="JobSet.VisitCount"/>.</summary>
+    public long VisitCount =>
+        _jobs.VisitCount + Queues.Sum(static queue => queue.Open.VisitCount + queue.Failed.VisitCount);
+
+    /// <summary>The events of the signed jobs, open or failed, and the copies of waiting events.</summary>
+    public IEnumerable<UserEvent> SignedEvents() => Queues.SelectMany(static queue => SignedJobsOf(queue)
         .Select(static job => job.Event)
         .Concat(queue.Waiting?.Copies.Select(static copy => copy.Event) ?? []));
+
+    /// <summary>The IDs of the files that open jobs have.</summary>
+    public HashSet<ByteString> FileIds()
+    {
+        HashSet<ByteString> ids = new(ByteString.Comparer);
+        foreach (JobQueue queue in Queues.FindAll(static one => one.IsDeclared))
+        {
+            ids.UnionWith(queue.WithFiles.Select(static job => job.Files!.Id));
+        }
+
+        return ids;
+    }
 
     public Job? Find(EventId id) => _jobs.Find(id);
 
@@ -310,7 +326,37 @@ internal sealed partial class JobTable(long room)
         {
             queue.RetryingCount += isAdded ? 1 : -1;
         }
+
+        Index(job, isAdded, moves);
     }
+
+    // What saves other parts a search through all jobs.
+    private static void Index(Job job, bool isAdded, bool moves)
+    {
+        JobQueue queue = job.Queue;
+        bool isFailed = job.State.Phase == JobPhase.Failed;
+        if (moves && job.IsSigned)
+        {
+            queue.SignedCount += isAdded ? 1 : -1;
+        }
+
+        if (moves && !isFailed && job.Files is not null)
+        {
+            Place(queue.WithFiles, job, isAdded);
+        }
+
+        if (isFailed && isAdded)
+        {
+            queue.LatestFailed.Add(job);
+        }
+        else if (isFailed)
+        {
+            queue.LatestFailed.Remove(job);
+        }
+    }
+
+    private static IEnumerable<Job> SignedJobsOf(JobQueue queue) =>
+        queue.SignedCount == 0 ? [] : queue.Open.Concat(queue.Failed).Where(static job => job.IsSigned);
 
     private static void Place(JobSet set, Job job, bool isAdded)
     {

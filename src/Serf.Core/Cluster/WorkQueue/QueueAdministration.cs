@@ -38,8 +38,8 @@ internal sealed class QueueAdministration(
 
     public int HeldCount => attempts.AwaitedCount;
 
-    /// <inheritdoc cref="LeaseRequester.VisitCount"/>
-    public long VisitCount => requester.VisitCount;
+    /// <inheritdoc cref="JobTable.VisitCount"/>
+    public long VisitCount => table.VisitCount;
 
     public bool ReliesOnOtherStores => table.Journal is null && registry.HasLiveStore;
 

@@ -60,7 +60,7 @@ internal sealed class QueueConditions(ByteString self, QueuePeers peers, JobTabl
         JobQueue queue = table.Find(summary.Name)!;
         return new QueueCondition(summary)
         {
-            LastFailed = FailureOf(queue.Failed.MaxBy(static job => job.State.At)),
+            LastFailed = FailureOf(queue.LatestFailed.Find(queue.Failed)),
             LastFailing = queue.Streak.IsLasting ? FailureOf(queue.Streak.Last) : null,
             IsWorkerOverdue = queue.Open.Min is { } oldest && queue.Grace.IsOver(oldest, now),
             LastWorker = queue.Grace.LastWorker.ToString(),
