@@ -253,8 +253,10 @@ internal sealed partial class EventStore
         List<EventId> ids = new(open.Count);
         _output.Clear();
 
-        // A buffer that doubles would take several times the size of the file.
-        _ = _output.GetSpan((int)Math.Min(open.Size, _options.FileSize));
+        // A buffer that doubles would take several times the size of the file. Random bytes grow a little when they
+        // are packed, and the table follows them.
+        int size = (int)Math.Min(open.Size, Limits.StoreFileSizeMax);
+        _ = _output.GetSpan(size + (size / 32));
         StoreSegment? packed = SegmentPacker.Pack(open, chunk => ReadChunk(open, chunk, ids), _output);
         if (packed is null || ids.Count != open.Count)
         {
