@@ -105,14 +105,22 @@ def sender_and_sidecar(*sender_flags: str):
         podman("stop", "sidecar")
 
 
+def await_failure() -> None:
+    """The next sidecar has another address, which the sender accepts only once the last one has failed."""
+    wait_for("the sender misses the sidecar",
+             lambda: "sidecar" not in podman("exec", "sender", "serf", "members", "-status=alive"))
+
+
 def crash_and_restart(data: Path) -> None:
     podman("kill", "sidecar")
     podman("wait", "sidecar")
+    await_failure()
     # After a write that the crash has cut short, the agent writes all its jobs anew.
     with open(data / "events/jobs", "ab") as journal:
         journal.write(b"\x01")
     podman("start", "sidecar")
     podman("exec", "sidecar", "serf", "wait", "-ready")
+    podman("exec", "sender", "serf", "wait", "-alive=2")
 
 
 def check_full_queue(payload_size: int) -> None:
@@ -125,7 +133,9 @@ def check_full_queue(payload_size: int) -> None:
         check_holds(count, "after a restart")
 
         podman("rm", "--force", "sidecar")
+        await_failure()
         start_sidecar(disk / "second")
+        podman("exec", "sender", "serf", "wait", "-alive=2")
         check_holds(count, "in a new sidecar")
 
 
