@@ -49,6 +49,13 @@ internal sealed class LeavingJobs(
 
         ByteString reason = isCaller ? JobState.LeavingReason : JobState.BehindLeaveReason;
         updater.Publish(job, last with { At = last.At + 1, Reason = reason }, now);
+
+        // The job may switch the machine off next. Without this state on its disk, the next agent would count a crash,
+        // and the job would retire another worker.
+        if (isCaller)
+        {
+            table.Journal?.Sync();
+        }
     }
 
     /// <summary>The node has shut down, and its agent waits no longer for its handlers.</summary>
