@@ -60,8 +60,8 @@ lint-scripts: prerequisites-lint ## check the scripts with ShellCheck, pyflakes 
 lint: prerequisites-test lint-scripts ## check the scripts, and compile everything with the analyzers on
 	dotnet build Serf.Native.sln $(QUIET) --no-incremental -p:RunAnalyzers=true
 
-audit: prerequisites-test ## fail if a dependency has a known vulnerability, or if the list of those cannot be fetched
-	dotnet restore Serf.Native.sln --force -p:NuGetAuditMode=all -p:WarningsNotAsErrors=
+audit: prerequisites-test ## fail if a dependency has a known vulnerability, or if NuGet has no advisories
+	@sh build/audit.sh
 
 clean: ## remove all build output
 	rm -rf out artifacts TestResults
