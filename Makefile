@@ -70,7 +70,7 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^##@ / { printf "%s%s\n", groups++ ? "\n" : "", substr($$0, 5) } /^### / { print "  " substr($$0, 5) } \
 	  /^[a-z0-9-]+:.*## / { printf "  %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-##@ Before a merge; .ci/run runs these and installs what they need
+##@ Before a merge; .ci/run runs most of these, and the nightly run the rest
 
 # Under the JIT, each start of an agent takes a second or more of CPU time.
 test-long: prerequisites-test out/serf ## run the unit tests that take long: simulations, fuzzing, soak tests, samples and the library beside agents

@@ -40,7 +40,16 @@ SCENARIO := PYTHONPATH='$(CURDIR)/tests/system' sh build/isolated.sh python3 -B
 
 .PHONY: sim simall simtrace simscale simfail campaign fuzz upgrade-test partition soak endure network outcomes \
   fleet-test setup-test service-test repeat-test ssh-test balancer eviction rolling containers bench compare crowd ssh ansible restart links \
-  compat-test released-test released-build compat-libraries timed-test samples-test client-test prerequisites-blackbox
+  compat-test released-test released-build compat-libraries timed-test samples-test client-test prerequisites-blackbox \
+  release-check
+
+##@ Before a release
+
+# .github/workflows/nightly.yml has the same list.
+NIGHTLY := audit test-long blackbox model install-test client-test upgrade-test compat-test campaign fuzz
+
+release-check: ## run .ci/run, the nightly checks, and those of containers, systemd and all packages; takes hours, and needs root
+	@sh build/release-check.sh $(NIGHTLY) containers fleet-test dist dist-test arm64-test
 
 ##@ Simulator and fuzzer
 

@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [audit, compat-test, upgrade-test, campaign, fuzz, client-test]
+        target: [audit, test-long, blackbox, model, install-test, client-test, upgrade-test, compat-test, campaign, fuzz]
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     steps:
@@ -22,6 +22,9 @@ jobs:
           # Earlier releases and their tests are built from the history.
           fetch-depth: 0
       - uses: ./.github/actions/setup
+      # An end-to-end test is skipped if it lacks a tool.
+      - if: matrix.target == 'blackbox'
+        run: sudo --preserve-env env "PATH=$PATH" make prerequisites-blackbox
       # The simulator and the fuzzer get new seeds each night.
       - run: sudo --preserve-env env "PATH=$PATH" make ${{ matrix.target }} ROUND="$GITHUB_RUN_NUMBER" SEED="$GITHUB_RUN_NUMBER" JOBS=4
       - name: Keep the inputs that failed
