@@ -45,7 +45,7 @@ CERTIFICATE=
 QUEUE=
 # WORKER is one command that reads a job in JSON from each line of stdin, and answers with a line: ok, or error REASON.
 WORKER='python3 worker.py'
-# Ten retries take five minutes, which outlasts a restart of the database. A release waits for running jobs.
+# Ten retries take at least five minutes, longer than a restart of the database. A release waits for running jobs.
 # If you add fatal:65, the answer "error 65 REASON" fails a bad job without retries.
 WORKER_OPTIONS=timeout:5m,retries:10,concurrency:2
 

@@ -15,7 +15,7 @@ internal static class JobExcuses
     public const string Freezes = "frozen agents";
     public const string CutLinks = "cut links";
 
-    private const string Manual = "docs/event-handlers.md";
+    private const string Manual = "docs/jobs.md";
     private const string Protocol = "docs/protocol/queue.md";
     private const string Crash =
         "a node crashes, or seems to: it freezes or loses its packets for several seconds | Other workers start its jobs again";

@@ -204,8 +204,7 @@ check 'it has neither' "! grep -rlF -D skip -e $secret -e $password /etc /home /
 
 say "Run background jobs"
 for file in send.py worker.py; do
-    turn_to $file
-    block docs/guide.md $file >"$home/build/$file"
+    block docs/jobs.md $file >"$home/build/$file"
 done
 echo v6 >"$home/build/version"
 begin_load lb1:80
