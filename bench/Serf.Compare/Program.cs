@@ -9,6 +9,7 @@ using Serf.Compare.Broker;
 using Serf.Compare.Measures;
 using Serf.Compare.Posix;
 using Serf.Compare.Report;
+using Serf.Compare.Senders;
 using Serf.Compare.Signed;
 using Serf.Native;
 
@@ -32,6 +33,7 @@ internal static class Program
         new EventSpeed(options.Release), new SteadyDelay(options.Release), new PrefetchedEvents(options.Release),
         new PrefetchedJobs(), new JobSpeed(5, BrokerFigures.JobCost, options.Release),
         new JobSpeed(30, BrokerFigures.JobCostOnThirty, options.Release), new Backlog(),
+        new WaitingSpeed(),
         new UnhandledEvents(), new AwaitedEvent(), new ThirtyNodes(), new DistantWorkers(), new ShellEvents(),
         new RolloutWithFullStore(), new RolloutThroughSsh(),
         new SignedSpeed(isQueue: false), new SignedSpeed(isQueue: true),

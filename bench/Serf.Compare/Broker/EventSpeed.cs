@@ -89,7 +89,7 @@ internal sealed class EventSpeed(EarlierRelease release) : Measure
             round.Remark($"Valkey/Redis is {RedisCluster.Version}");
         }
 
-        using RedisCluster cluster = new();
+        using RedisCluster cluster = new(ReceiverCount + 1);
         using RedisEvents events = new(cluster, ReceiverCount);
         return Loads.Sustained(events, TrialCount, cluster.Servers);
     }

@@ -86,8 +86,10 @@ internal sealed class JetStreamCluster : IDisposable
         }
 
         _leaders[name] = leader - '0';
-        return new JetStreamPublisher(Open(_leaders[name]), name);
+        return new JetStreamPublisher(OpenLeaderOf(name), name);
     }
+
+    public NatsConnection OpenLeaderOf(string stream) => Open(_leaders[stream]);
 
     /// <summary>The leader of the stream is first.</summary>
     public ChildProcess[] ServersOf(string stream) => [.. _servers[_leaders[stream]..], .. _servers[.._leaders[stream]]];

@@ -13,7 +13,7 @@ internal sealed class JetStreamJobs : ItemLoad
     // A worker has two pulls open, so that it has jobs during a round trip. Together they are its prefetch.
     private const int PullSize = Loads.PrefetchCount / 2;
 
-    // Arguments: the named pipe, the server, and the size of a pull.
+    // Arguments: the named pipe, the server, and the size of a pull. A job can name a subject for its result.
     private const string Worker = """
         use IO::Socket::INET;
         use MIME::Base64;
@@ -29,8 +29,9 @@ internal sealed class JetStreamJobs : ItemLoad
             syswrite $server, "PONG\r\n" if /^PING/;
             my ($reply, $size) = /^MSG \S+ \S+ (\S+) (\d+)/ or next;
             read $server, my $job, $size + 2;
-            syswrite $pipe, encode_base64(substr($job, 0, $size), "") . "\n";
-            syswrite $server, "PUB $reply 0\r\n\r\n" . (++$count % $batch ? "" : $pull);
+            syswrite $pipe, encode_base64(substr($job, 0, 60), "") . "\n";
+            my $result = $job =~ /^.{8}(done\d{3})/s ? "PUB $1 2\r\nok\r\n" : "";
+            syswrite $server, "PUB $reply 0\r\n\r\n$result" . (++$count % $batch ? "" : $pull);
         }
         """;
 
@@ -66,6 +67,8 @@ internal sealed class JetStreamJobs : ItemLoad
 
     protected override bool CanSend => _publisher.CanSend;
 
+    public static string PipeOf(JetStreamCluster cluster) => cluster.PathOf("starts");
+
     public override int CountOpenJobs() => CounterOf("num_ack_pending");
 
     public override void Dispose()
@@ -80,8 +83,6 @@ internal sealed class JetStreamJobs : ItemLoad
     protected override void Flush() => _publisher.Flush();
 
     protected override void ReadReplies() => _publisher.Read();
-
-    private static string PipeOf(JetStreamCluster cluster) => cluster.PathOf("starts");
 
     private static string MakePipe(JetStreamCluster cluster)
     {

@@ -12,15 +12,13 @@ using Serf.Compare.Rpc;
 namespace Serf.Compare.Broker;
 
 /// <summary>
-/// A Valkey or Redis primary and four replicas, each with an append-only file: as many copies as five agents keep. The
-/// primary syncs before it answers, as the sender of an event does.
+/// A Valkey or Redis primary and its replicas, each with an append-only file. The primary syncs before it answers, as
+/// the sender of an event does.
 /// </summary>
 internal sealed class RedisCluster : IDisposable
 {
     /// <summary>The remark on a measurement without the servers.</summary>
     public const string Missing = "Valkey is left out: neither valkey-server nor redis-server is installed";
-
-    private const int ServerCount = 5;
 
     private static readonly string? _program = SearchPath.Find("valkey-server") ?? SearchPath.Find("redis-server");
     private static readonly TimeSpan _limit = TimeSpan.FromSeconds(30);
@@ -28,17 +26,17 @@ internal sealed class RedisCluster : IDisposable
     private readonly ProductionSetup _files = new();
     private readonly List<ChildProcess> _servers = [];
 
-    public RedisCluster()
+    public RedisCluster(int serverCount)
     {
         try
         {
-            for (int server = 0; server < ServerCount; server++)
+            for (int server = 0; server < serverCount; server++)
             {
                 _servers.Add(Start(server));
                 Open(server).Dispose();
             }
 
-            LimitedNetwork.Await("the replicas follow", () => Enumerable.Range(1, ServerCount - 1).All(IsFollowing));
+            LimitedNetwork.Await("the replicas follow", () => Enumerable.Range(1, serverCount - 1).All(IsFollowing));
         }
         catch
         {
@@ -54,10 +52,14 @@ internal sealed class RedisCluster : IDisposable
     /// <summary>The primary is first.</summary>
     public IReadOnlyList<ChildProcess> Servers => _servers;
 
+    public static string PrimaryAddress => $"{Node.IpOf(0)}:{Node.RpcPort}";
+
+    public string PathOf(string name) => _files.PathOf(name);
+
     /// <summary>Connects to the server of a client. Clients are spread evenly, and the first is at the primary.</summary>
     public RedisConnection Open(int client)
     {
-        int server = client % ServerCount;
+        int server = client % _servers.Count;
         for (long start = Stopwatch.GetTimestamp(); ; Thread.Sleep(2))
         {
             if (LoopbackSocket.TryConnect(Node.IpOf(server).GetAddressBytes(), Node.RpcPort) is { } socket)

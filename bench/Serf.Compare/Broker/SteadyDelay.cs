@@ -47,7 +47,7 @@ internal sealed class SteadyDelay(EarlierRelease release) : Measure
 
         if (RedisCluster.IsInstalled)
         {
-            using RedisCluster cluster = new();
+            using RedisCluster cluster = new(ReceiverCount + 1);
             using RedisEvents events = new(cluster, ReceiverCount);
             round.Add(_redis, DelayOf(events));
         }

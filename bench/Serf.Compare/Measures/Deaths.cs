@@ -11,11 +11,11 @@ namespace Serf.Compare.Measures;
 /// <summary>The time until all living nodes see the death of one agent, and of one host.</summary>
 internal sealed class Deaths : Measure
 {
-    private const int NodeCount = 10;
+    /// <summary>The time depends on chance: three rounds give 21 values for silent hosts.</summary>
+    public const int SilentCount = 7;
 
-    // The time depends on chance: three rounds give 21 values for silent hosts.
+    private const int NodeCount = 10;
     private const int KilledCount = 3;
-    private const int SilentCount = 7;
 
     private static readonly TimeSpan _limit = TimeSpan.FromSeconds(300);
     private static readonly Figure _killed = new("killed agent seen failed by all of 10", "s", new Goal(GoalKind.AtMost, 2));

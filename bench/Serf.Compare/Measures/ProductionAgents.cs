@@ -18,11 +18,13 @@ internal sealed class ProductionAgents(EarlierRelease release) : Measure
     private static readonly Figure _killed =
         new($"killed agent seen failed by all of 10{ProductionSetup.Words}", "s", new Goal(GoalKind.AtMost, 2));
 
+    private static readonly Figure _silent = new($"silent host seen failed by all of 10{ProductionSetup.Words}", "s");
+
     public override string Name => "production-agents";
 
     public override bool NeedsNative => true;
 
-    public override IReadOnlyList<Figure> Figures => [_resident, _private, _killed, BrokerFigures.IdleMemory];
+    public override IReadOnlyList<Figure> Figures => [_resident, _private, _killed, _silent, BrokerFigures.IdleMemory];
 
     public override void Run(Binary binary, Round round)
     {
@@ -34,9 +36,18 @@ internal sealed class ProductionAgents(EarlierRelease release) : Measure
             round.Add(BrokerFigures.IdleMemory, (double)memory.Resident / MeasureIdle(earlier).Resident);
         }
 
+        round.Add(_killed, MeasureDeath(binary, Deaths.Kill));
+        for (int number = 0; number < Deaths.SilentCount; number++)
+        {
+            round.Add(_silent, MeasureDeath(binary, Deaths.Silence));
+        }
+    }
+
+    private static double MeasureDeath(Binary binary, Func<AgentCluster, int, double> end)
+    {
         using ProductionSetup setup = new();
         using AgentCluster cluster = setup.Init(binary, NodeCount).Settled();
-        round.Add(_killed, Deaths.Kill(cluster, NodeCount - 1));
+        return end(cluster, NodeCount - 1);
     }
 
     private static Memory MeasureIdle(Binary binary)

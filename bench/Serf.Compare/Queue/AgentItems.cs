@@ -16,7 +16,7 @@ internal sealed class AgentItems(Node sender, string pipePath, bool scrambles = 
     public const string Worker = """
         open(my $pipe, '>', $ARGV[0]) or die "$ARGV[0]: $!";
         while (<STDIN>) {
-            /"payload_base64":"([^"]*)"/ or die $_;
+            /"payload_base64":"([^"]{80})/ or die $_;
             syswrite $pipe, "$1\n";
             select(undef, undef, undef, $ARGV[1] / 1000) if $ARGV[1];
             syswrite STDOUT, $ARGV[2] && /"id":"([^"]*)"/ ? "$1 ok\n" : "ok\n";
