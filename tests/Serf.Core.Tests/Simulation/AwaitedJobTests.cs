@@ -86,6 +86,40 @@ public sealed class AwaitedJobTests
         Assert.True(client.Of(worker).IsSuccess);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(50)]
+    public void The_waits_for_a_burst_of_jobs_hardly_search_a_store(int runMilliseconds)
+    {
+        Form([Worker, Worker]);
+        _program = run => run.Duration = TimeSpan.FromMilliseconds(runMilliseconds);
+
+        List<Client> clients = [.. Enumerable.Range(0, 64).Select(_ => Send())];
+
+        Assert.All(clients, client => Assert.Equal(OutcomeVerdict.Success, Finish(client).Outcome.Verdict));
+
+        // A request can come between the end of a job and the record of its run.
+        Assert.InRange(_cluster.Machines.Sum(static one => one.Agent!.Store!.SearchCount), 0, 2);
+    }
+
+    [Fact]
+    public void The_senders_report_on_a_waiting_job_looks_at_no_other_job()
+    {
+        Form([Worker]);
+        _program = static run => run.Duration = TimeSpan.FromMinutes(1);
+        Finish(Send(limitSeconds: 1));
+        EventId id = Finish(Send(limitSeconds: 1)).Id;
+        QueueAdministration jobs = (QueueAdministration)Sender.Host.Serf.Jobs;
+        long before = jobs.VisitCount;
+        List<EventReport> reports = [];
+
+        Sender.Enter(_ => Sender.Results.Report(id, reports.Add));
+        _cluster.Run(_prompt.TotalSeconds);
+
+        Assert.Equal(RunState.NoHandler, Assert.Single(reports).State);
+        Assert.Equal(before, jobs.VisitCount);
+    }
+
     [Fact]
     public void A_worker_that_has_just_died_does_not_delay_the_wait()
     {

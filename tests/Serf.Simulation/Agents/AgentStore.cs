@@ -39,6 +39,9 @@ internal sealed class AgentStore : IKeptHost, IStoreRunner, IStoredResults
 
     public VoteStore Votes { get; }
 
+    /// <summary>How often the files were searched for the runs of an event.</summary>
+    public int SearchCount { get; private set; }
+
     /// <summary>The node and the handlers exist now.</summary>
     public void Start()
     {
@@ -83,6 +86,7 @@ internal sealed class AgentStore : IKeptHost, IStoreRunner, IStoredResults
 
     public void FindRuns(EventId id, Action<UserEvent?, List<HandlerResult>> found) => Run((store, _) =>
     {
+        SearchCount++;
         List<HandlerResult> results = [];
         UserEvent? userEvent = store.Find(id, results);
         return _ => found(userEvent, results);

@@ -193,7 +193,7 @@ internal sealed partial class HandlerResultStore
             ? _jobs.DecisiveRuns(
                 id, entry.Results.FindAll(result => IsOfJob(result, handling)), RunResults.NameOf(command))
             : null;
-        if (IsOnlyJob(id, handling))
+        if (IsOnlyJob(entry.Event, handling))
         {
             RunState job = StateOfJob(entry, isWaiting || handling.Count == 0, hasRun: jobRuns is not null);
             return new EventReport(job, jobRuns ?? [.. entry.Results]) { IsJob = true };
@@ -230,7 +230,7 @@ internal sealed partial class HandlerResultStore
             : report;
     }
 
-    private bool IsOnlyJob(EventId id, EventHandling handling)
+    private bool IsOnlyJob(UserEvent userEvent, EventHandling handling)
     {
         if (handling.JobCount != handling.Count)
         {
@@ -238,7 +238,7 @@ internal sealed partial class HandlerResultStore
         }
 
         // A node without any handler speaks for a job that has no worker.
-        return handling.Count > 0 || _jobs.LacksWorker(id);
+        return handling.Count > 0 || _jobs.LacksWorker(userEvent);
     }
 
     private bool IsWaiting(EventRuns entry, EventHandling handling)

@@ -179,6 +179,10 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         {
             OnSearched(null, []);
         }
+        else if (_jobs.Find(id) is { IsHeldHere: true, AttemptCount: 1 } job && HasAllRunsInMemory(job.Event))
+        {
+            OnSearched(job.Event, []);
+        }
         else
         {
             stored.FindRuns(id, OnSearched);

@@ -36,6 +36,9 @@ internal sealed partial class HandlerResultStore(
 
     private readonly RunOrder _order = new();
 
+    // The highest Lamport time of an event that was forgotten, or for which there was no room.
+    private ulong _forgottenTime;
+
     /// <summary>An event may be coalesced with other events of the same name.</summary>
     public void Merging(UserEvent userEvent)
     {
@@ -113,6 +116,12 @@ internal sealed partial class HandlerResultStore(
         if (isRepeat)
         {
             entry.RepeatCount--;
+        }
+
+        // Most jobs get their entry only here. A request for the result then needs no search of the store.
+        if (result.Attempt == 1 && HasAllRunsInMemory(userEvent))
+        {
+            entry.IsWhole = true;
         }
 
         // Commands run side by side, so one that began first may still have had the last word.
@@ -247,10 +256,20 @@ internal sealed partial class HandlerResultStore(
             {
                 _entries.Add(userEvent.Id, entry);
             }
+            else
+            {
+                NoteForgotten(userEvent);
+            }
         }
 
         return entry;
     }
+
+    private void NoteForgotten(UserEvent userEvent) => _forgottenTime = ulong.Max(_forgottenTime, userEvent.Id.Time);
+
+    // This agent has stored the event, and has forgotten only earlier ones.
+    private bool HasAllRunsInMemory(UserEvent userEvent) =>
+        userEvent.IsStored && userEvent.Position >= FirstPosition && userEvent.Id.Time > _forgottenTime;
 
     // An event whose handlers have ended may be forgotten from now on, unless somebody waits for the
     // results.
@@ -279,6 +298,7 @@ internal sealed partial class HandlerResultStore(
             {
                 _entries.Remove(oldest.Event.Id);
                 _order.Forget(oldest.Place);
+                NoteForgotten(oldest.Event);
             }
         }
     }

@@ -32,8 +32,7 @@ internal sealed class JobReports(SerfNode node, IHostClock clock)
     public bool MayBeOpen(EventId id) => Jobs.MayBeOpen(id);
 
     /// <summary>The job waits, and no live node has a handler that could say so.</summary>
-    public bool LacksWorker(EventId id) => Find(id) is { Phase: JobPhase.Waiting } job
-        && Jobs.Summarize(job.Event.Name, clock.Now) is { Workers.Count: 0 };
+    public bool LacksWorker(UserEvent job) => !node.HasWorker(job.Name) && Find(job.Id) is { Phase: JobPhase.Waiting };
 
     /// <summary>Retries the event if it is a failed job. Every node that is asked does that.</summary>
     /// <returns>Null, or the reason for a refusal.</returns>

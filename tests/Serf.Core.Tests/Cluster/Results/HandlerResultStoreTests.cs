@@ -133,6 +133,29 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
         Assert.Equal(RunState.NoHandler, Report(last!).State);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_late_first_run_does_not_hide_a_failure_that_only_the_store_has(bool isRestarted)
+    {
+        UserEvent deploy = _storedEvent = Event("deploy", coalesce: false);
+        deploy.Position = 0;
+        _stored.Add(new HandlerResult("quick", 1, Failure, default, 0, [], IsOver: true));
+        _store = new(new ClusterWorld(seed: 1).Add("n0", ClusterWorld.Plain).Serf, this, this, this, gate: null)
+        {
+            FirstPosition = isRestarted ? 1UL : 0,
+        };
+        if (!isRestarted)
+        {
+            End(deploy, "quick", Failure);
+            PassOthers(2 * Limits.HistoryCountMax);
+        }
+
+        End(deploy, "slow");
+
+        Assert.Equal(["quick", "slow"], Report(deploy).Results.Select(static result => result.Command));
+    }
+
     [Fact]
     public void An_event_that_finds_no_room_is_never_a_success()
     {
