@@ -22,8 +22,8 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, SocketWakeups wakeups, IGos
     private const int ListenCountMax = 8;
     private static readonly TimeSpan _pollTime = TimeSpan.FromMilliseconds(5);
 
-    // After a window with more datagrams than this, the socket is read only after a pause. Each wake-up then
-    // reads several.
+    // A window with more datagrams than this is crowded. After two of them within _pollTime, the socket is read only
+    // after a pause, and each wake-up reads several. One is no reason: a single job fills it, and its sender waits.
     private const int BusyCount = 3;
     private static readonly TimeSpan _window = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan _delay = TimeSpan.FromMilliseconds(1);
@@ -44,10 +44,12 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, SocketWakeups wakeups, IGos
     private Instant _pollsUntil;
     private Instant _windowEnd;
     private int _windowCount;
+    private Instant _crowdedAt = Instant.LongAgo;
     private bool _isBusy;
     private bool _wasFull;
     private uint _reportedDropCount;
     private TimeSpan _lag;
+    private long _lagWindowCount;
     private Instant _lagWindowEnd;
     private TimeSpan _lagDelay;
     private Instant _lagDelayEnd;
@@ -132,11 +134,12 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, SocketWakeups wakeups, IGos
         if (now >= _lagWindowEnd)
         {
             _lag = TimeSpan.Zero;
+            _lagWindowCount = 0;
             _lagWindowEnd = now + _lagWindow;
         }
 
         _lag += lateness;
-        if (_lag >= _lagMin)
+        if (_lag >= _lagMin && !IsLateByOwnWork(now))
         {
             _lagDelay = 5 * lateness < _lagDelayMax ? 5 * lateness : _lagDelayMax;
             _lagDelayEnd = now + _lagWindow;
@@ -144,6 +147,13 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, SocketWakeups wakeups, IGos
             // On an overloaded machine, each reception would wait for the processor in two threads.
             _pollsUntil = _lagDelayEnd;
         }
+    }
+
+    // A node that handles a datagram each millisecond does get the processor. A pause would only stall its clients.
+    private bool IsLateByOwnWork(Instant now)
+    {
+        TimeSpan elapsed = _lagWindow - (_lagWindowEnd - now);
+        return _lagWindowCount > (elapsed + _lagMin) / _window;
     }
 
     // On the runtime's socket thread.
@@ -198,12 +208,15 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, SocketWakeups wakeups, IGos
     {
         if (now >= _windowEnd)
         {
-            _isBusy = _windowCount > BusyCount && now < _windowEnd + _window;
+            bool wasCrowded = _windowCount > BusyCount && now < _windowEnd + _window;
+            _isBusy = wasCrowded && now < _crowdedAt + _pollTime;
+            _crowdedAt = wasCrowded ? now : _crowdedAt;
             _windowCount = 0;
             _windowEnd = now + _window;
         }
 
         _windowCount += count;
+        _lagWindowCount += count;
 
         // After an error, retries at full speed would use a whole CPU.
         ReadyAt = hasFailed || (_isBusy && !isFull) ? now + _delay : now;

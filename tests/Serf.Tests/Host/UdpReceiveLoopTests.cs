@@ -156,6 +156,43 @@ public sealed class UdpReceiveLoopTests : IDisposable
         Assert.Equal(now, _intake.ReadyAt);
     }
 
+    [Fact]
+    public void The_datagrams_of_a_single_job_are_read_without_a_pause()
+    {
+        Instant now = _start;
+        for (int job = 0; job < 5; job++)
+        {
+            now += TimeSpan.FromMilliseconds(20);
+            for (int count = 0; count < 8; count++)
+            {
+                now += TimeSpan.FromMilliseconds(0.2);
+                _sender.Send([1]);
+                _intake.Receive(now);
+                Assert.Equal(now, _intake.ReadyAt);
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData(10, 25)]
+    [InlineData(0.5, 0)]
+    public void A_late_node_pauses_only_if_it_handles_few_datagrams(double gapMilliseconds, int pauseMilliseconds)
+    {
+        Instant now = _start;
+        for (int turn = 0; turn < 30; turn++)
+        {
+            _intake.RecordLag(TimeSpan.FromMilliseconds(5), now);
+            for (int count = 0; count < 20 / gapMilliseconds; count++)
+            {
+                now += TimeSpan.FromMilliseconds(gapMilliseconds);
+                _sender.Send([1]);
+                _intake.Receive(now);
+            }
+        }
+
+        Assert.Equal(TimeSpan.FromMilliseconds(pauseMilliseconds), _intake.ReadyAt - now);
+    }
+
     public void Dispose()
     {
         _sender.Dispose();
