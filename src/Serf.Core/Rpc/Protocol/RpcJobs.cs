@@ -98,6 +98,9 @@ internal record struct QueueList(
     /// <summary>The agent knows <see cref="EventRequest.Key"/>. Earlier releases would send each repeat.</summary>
     public bool TakesKeys { get; set; }
 
+    /// <summary>The agent knows delayed jobs. Earlier releases would take the delay for a filter.</summary>
+    public bool TakesDelays { get; set; }
+
     /// <summary>The agent knows <see cref="JobsRequest.Wait"/>. Earlier releases reply at once.</summary>
     public bool TakesWaits { get; set; }
 
@@ -111,6 +114,7 @@ internal record struct QueueList(
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Declares = fields.Flag(5, "Declares"u8, Declares, isOptional: true);
+        TakesDelays = fields.Flag(9, "Delays"u8, TakesDelays, isOptional: true);
         IsDraining = fields.Flag(1, "Draining"u8, IsDraining);
         HeldCount = fields.Number(2, "Held"u8, HeldCount);
         TakesKeys = fields.Flag(7, "Keys"u8, TakesKeys, isOptional: true);

@@ -24,6 +24,7 @@ internal sealed partial class RpcSession
     {
         Declares = true,
         TakesKeys = true,
+        TakesDelays = true,
         TakesWaits = _agent.JobEnds is not null,
         HasSuccessor = _agent.Jobs.HasSuccessor,
     });
