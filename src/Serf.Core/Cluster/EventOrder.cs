@@ -18,8 +18,18 @@ internal readonly record struct EventOrder(ByteString WireName, byte[]? Payload,
 
     /// <summary>A job with this name, key and payload is sent only once. Empty for none.</summary>
     public ByteString Key { get; init; }
+
+    /// <summary>See <see cref="EventOrigin.SentAt"/>; 0 for this node's clock. The node sets it for a delay.</summary>
+    public long SentAt { get; init; }
 }
 
 /// <summary>The answer to an <see cref="EventOrder"/> that was accepted.</summary>
 /// <param name="IsRepeat">Nothing was sent, and the ID is that of the first job with the key.</param>
-internal readonly record struct EventReceipt(EventId Id, bool IsRepeat = false);
+internal readonly record struct EventReceipt(EventId Id, bool IsRepeat = false)
+{
+    /// <summary>See <see cref="UserEvent.DueAt"/>. Also 0 for the repeat of a job that has ended.</summary>
+    public long DueAt { get; init; }
+
+    /// <summary>What the sender of a delayed job should know; null for nothing.</summary>
+    public string? Warning { get; init; }
+}

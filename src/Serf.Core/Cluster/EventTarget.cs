@@ -39,11 +39,17 @@ internal sealed class EventTarget
         Keep = KeepMark.Parse(tags[KeepMark.TagName.Span].ToString());
         Details = Keep is null ? null : KeptDetails.Parse(tags[KeptDetails.TagName.Span]);
         Plan = Rollout == default ? null : BatchPlan.Parse(tags[BatchPlan.TagName.Span]);
+        if (Command is null && Keep is null && Rollout == default)
+        {
+            Delay = JobDelay.Parse(tags[JobDelay.TagName.Span]);
+        }
+
         (WireTags, _wireNodes, _filters) = (tags, [.. nodes], [.. tags.Entries]);
         _filters.RemoveAll(tag => (tag.Key == EventFiles.TagName && Files is not null)
             || (tag.Key == RemoteCommand.TagName && Command is not null)
             || (tag.Key == KeepMark.TagName && Keep is not null)
             || (tag.Key == KeptDetails.TagName && Details is not null)
+            || (tag.Key == JobDelay.TagName && Delay > TimeSpan.Zero)
             || (tag.Key == BatchPlan.TagName && Plan is not null)
             || (tag.Key == RolloutMark.TagName && Rollout != default));
         Tags = HasOptions ? Tags.From(_filters) : tags;
@@ -110,14 +116,19 @@ internal sealed class EventTarget
     /// <summary>Null unless a client of release 1.20 or later keeps the event.</summary>
     public KeptDetails? Details { get; }
 
+    /// <summary>See <see cref="JobDelay"/>; zero for none.</summary>
+    public TimeSpan Delay { get; }
+
     /// <summary>The event belongs to a kept rollout of a command.</summary>
     public bool IsDeploy => Command is not null && Details is { Label.Length: > 0 };
 
     /// <summary>The target says more than which nodes are meant.</summary>
-    public bool HasOptions => Files is not null || Command is not null || Rollout != default || Keep is not null;
+    public bool HasOptions =>
+        Files is not null || Command is not null || Rollout != default || Keep is not null || Delay > TimeSpan.Zero;
 
     /// <summary>An event that runs no handler must not replace one that does.</summary>
-    public bool MayCoalesce => Command is null && Keep is null && Files is not { IsFetchOnly: true };
+    public bool MayCoalesce =>
+        Command is null && Keep is null && Files is not { IsFetchOnly: true } && Delay == TimeSpan.Zero;
 
     /// <summary>There is no filter.</summary>
     public bool IsEverybody => _nodes.Count + _filters.Count == 0;
@@ -178,6 +189,18 @@ internal sealed class EventTarget
 
     public EventTarget With(KeptDetails details) => With(KeptDetails.TagName, details.TagValue);
 
+    /// <param name="delay">Valid by <see cref="JobDelay.ErrorOf"/>. Zero changes nothing.</param>
+    public EventTarget WithDelay(TimeSpan delay) =>
+        delay == TimeSpan.Zero ? this : With(JobDelay.TagName, JobDelay.TagValue(delay));
+
+    /// <summary>The <see cref="Bytes"/> that jobs with different delays have in common.</summary>
+    public ByteString BytesWithoutDelay()
+    {
+        List<KeyValuePair<ByteString, ByteString>> tags = [.. WireTags.Entries];
+        tags.RemoveAll(static tag => tag.Key == JobDelay.TagName);
+        return Encode(_wireNodes, Tags.From(tags));
+    }
+
     /// <summary>The same tag filters and options for one batch of a rollout.</summary>
     /// <remarks>Earlier releases count each mark as a filter. The names make up for those that have no room.</remarks>
     public EventTarget ForBatch(List<ByteString> nodes, EventId rollout, BatchPlan? plan = null)
@@ -197,6 +220,7 @@ internal sealed class EventTarget
         target = Rollout == default ? target : target.With(RolloutMark.TagName, RolloutMark.TagValue(Rollout));
         target = Plan is null ? target : target.With(BatchPlan.TagName, Plan.TagValue);
         target = Files is null ? target : target.With(Files);
+        target = target.WithDelay(Delay);
         target = Keep is null ? target : target.With(Keep);
         target = Details is null ? target : target.With(Details);
         return Command is null ? target : target.With(Command);
@@ -274,6 +298,11 @@ internal sealed class EventTarget
         if ((Files is not null || Keep is not null) && FilesError(known, others) is { } unable)
         {
             return unable;
+        }
+
+        if (Delay > TimeSpan.Zero && others is [{ } foreign, ..])
+        {
+            return EventRejection.OfDelay(JobDelay.ObstacleOf(foreign.Name.ToString())).Text;
         }
 
         if (Files is not null && known.Find(member => member.MistakesThisNode
@@ -362,6 +391,11 @@ internal sealed class EventTarget
             || (Keep is not null && Command is not null && !IsDeploy))
         {
             return "the mark of a kept event is not valid";
+        }
+
+        if (_filters.Exists(static tag => tag.Key == JobDelay.TagName))
+        {
+            return $"only a job can have a delay, of at most {JobDelay.Max.Days} days";
         }
 
         if (_filters.Exists(static tag => tag.Key == PackedFilters.TagName))

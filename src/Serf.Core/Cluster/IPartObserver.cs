@@ -12,6 +12,9 @@ namespace Serf.Cluster;
 /// </summary>
 internal interface IPartObserver
 {
+    /// <summary>The time by which delayed jobs are due.</summary>
+    ClusterClock Clock { get; }
+
     /// <summary>A member is alive and was not before.</summary>
     void OnMemberJoined(ByteString name);
 

@@ -10,12 +10,15 @@ namespace Serf.Cluster;
 // Passes the calls of lower parts on to higher ones.
 internal sealed partial class SerfNode : IPartObserver
 {
+    ClusterClock IPartObserver.Clock => _clock;
+
     void IPartObserver.OnMemberJoined(ByteString name) => _queries.Collector.MemberJoined(name);
 
     void IPartObserver.OnMemberGone(ByteString name, Instant now) => _queries.Collector.MemberGone(name, now);
 
     void IPartObserver.OnMemberEvent(SerfEventKind kind, ClusterMember member, Instant now)
     {
+        _clock.OnMembersChanged();
         _membership.Outdated.OnMemberEvent(kind, member, now);
         _once.OnMemberChanged(kind, member, now);
         _membership.Persisted.Record();

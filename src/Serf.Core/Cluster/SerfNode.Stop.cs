@@ -15,6 +15,7 @@ internal sealed partial class SerfNode
     {
         if (_events.Stored is { } stored)
         {
+            _delayedSender.Close(now);
             _keyedSender.Close(now);
             stored.Close(onClosed, now);
         }

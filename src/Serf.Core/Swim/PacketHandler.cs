@@ -102,7 +102,7 @@ internal sealed class PacketHandler(
                 break;
             case MessageType.Ack when IsOk(status = WireCodec.Read(body, out Ack ack)):
                 node.Requests.RecordAck(node.Packet.Source, ack.SequenceNumber, now);
-                if (!probes.HandleAck(ack, now) && !pings.HandleAck(ack.SequenceNumber, now))
+                if (!probes.HandleAck(ack, now) && !pings.HandleAck(ack, now))
                 {
                     indirectPings.HandleAck(ack.SequenceNumber);
                 }

@@ -355,6 +355,15 @@ internal sealed class SwimNode : IGossipNode
     /// <returns>False if the node cannot have the address, or is leaving.</returns>
     public bool Move(in NodeAddress address, Instant now) => IsRunningAt(now) && _moves.Begin(address, now);
 
+    /// <summary>Pings a member, whose ack goes to <see cref="ISwimObserver.HealthReported"/>.</summary>
+    public void AskHealth(ByteString name, in NodeAddress address, Instant now)
+    {
+        if (IsRunningAt(now))
+        {
+            _pings.AskHealth(name, address, now);
+        }
+    }
+
     /// <summary>Pings a node once.</summary>
     /// <param name="name">Only a node with this name answers.</param>
     /// <param name="onCompleted">

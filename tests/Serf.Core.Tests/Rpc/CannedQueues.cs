@@ -66,6 +66,10 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
         return jobs[..Math.Min(jobs.Count, countMax)];
     }
 
+    public List<JobInfo> ListDelayed(ByteString name, int countMax) => [];
+
+    public List<EventId> ListDelayedIds(ByteString name) => [];
+
     public List<EventId> ListWaiting(ByteString name) =>
         List(name, JobPhase.Waiting, int.MaxValue).ConvertAll(job => job.Id);
 

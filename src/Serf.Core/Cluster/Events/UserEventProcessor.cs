@@ -75,7 +75,8 @@ internal sealed class UserEventProcessor(
             return;
         }
 
-        ByteString marked = TracedName(message, MarkedName(message), trace);
+        // A target may have no room for another filter.
+        ByteString marked = TracedName(message, MarkedName(message), name.Contains((byte)0) ? default : trace);
         if (stored is not null)
         {
             ByteString wireName = marked.IsEmpty ? ByteString.Copy(name) : marked;
@@ -91,18 +92,28 @@ internal sealed class UserEventProcessor(
         }
     }
 
+    /// <summary>As <see cref="Send"/>, on a node with an event store, for a job whose delay is checked.</summary>
+    /// <param name="hasTarget">The job has more than a delay after its name.</param>
+    public void SendDelayed(
+        in EventOrder order, bool hasTarget, Action<EventId, EventRejection?> onCompleted, Instant now)
+    {
+        UserEventMessage message = MessageOf(order);
+        if ((Error(message) ?? node.Observer.RejectionOf(message.Name, order.Payload)) is { } rejection)
+        {
+            onCompleted(default, rejection);
+            return;
+        }
+
+        ByteString marked = TracedName(message, MarkedName(message), hasTarget ? default : order.Trace);
+        SendStored(marked.IsEmpty ? order : order with { WireName = marked }, onCompleted, now);
+    }
+
     /// <summary>As <see cref="Send"/>, on a node with an event store, for a job that is new by its key.</summary>
     /// <param name="keyedName">The name with its <see cref="KeyMark"/>.</param>
     public void SendKeyed(
         in EventOrder order, ByteString keyedName, Action<EventId, EventRejection?> onCompleted, Instant now)
     {
-        UserEventMessage message = new()
-        {
-            LamportTime = eventState.Clock.Time,
-            Name = order.WireName.Span,
-            Payload = order.Payload,
-            Coalesce = order.Coalesce,
-        };
+        UserEventMessage message = MessageOf(order);
         if ((Error(message) ?? node.Observer.RejectionOf(message.Name, order.Payload)) is { } rejection)
         {
             onCompleted(default, rejection);
@@ -176,6 +187,14 @@ internal sealed class UserEventProcessor(
         }
     }
 
+    private UserEventMessage MessageOf(EventOrder order) => new()
+    {
+        LamportTime = eventState.Clock.Time,
+        Name = order.WireName.Span,
+        Payload = order.Payload,
+        Coalesce = order.Coalesce,
+    };
+
     private void SendStored(in EventOrder order, Action<EventId, EventRejection?> onCompleted, Instant now) =>
         stored!.Send(
             order.WireName,
@@ -190,7 +209,8 @@ internal sealed class UserEventProcessor(
                     unwritten is null ? null : new EventRejection(EventRejectionKind.Unwritten, unwritten)));
             },
             now,
-            isAwaited: order.IsAwaited);
+            isAwaited: order.IsAwaited,
+            sentAt: order.SentAt);
 
     // Used on a node without an event store. The sender's name does not count towards the size limit.
     private EventRejection? SendNow(UserEventMessage message, byte[]? payload, Instant now, out EventId id)
@@ -439,10 +459,10 @@ internal sealed class UserEventProcessor(
         return marked.IsEmpty || LongestSizeOf(message) > Limits.UserEventSizeMax ? default : marked;
     }
 
-    // A target may have no room for another filter. No job fails for the size of its trace.
+    // No job fails for the size of its trace.
     private ByteString TracedName(UserEventMessage message, ByteString marked, ByteString trace)
     {
-        if (trace.IsEmpty || marked.IsEmpty || message.Name.Contains((byte)0))
+        if (trace.IsEmpty || marked.IsEmpty)
         {
             return marked;
         }

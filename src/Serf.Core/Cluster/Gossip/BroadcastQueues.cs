@@ -179,8 +179,9 @@ internal sealed class BroadcastQueues : NodePart
         plain.Sender = default;
         plain.IsAwaited = false;
 
-        // Only its origin tells a copy from a new event.
-        plain.Origin = EventOrigin.Read(message.Origin).FirstTime > 0 ? message.Origin : default;
+        // Only its origin tells a copy from a new event, and when a delay has begun.
+        bool needsOrigin = EventOrigin.Read(message.Origin).FirstTime > 0 || JobDelay.MayBeIn(message.Name);
+        plain.Origin = needsOrigin ? message.Origin : default;
         int limit = WireCodec.SizeOf(plain) <= MessageSizeMax ? MessageSizeMax : Limits.UserEventSizeMax;
         if (WireCodec.SizeOf(message) > limit)
         {

@@ -29,7 +29,7 @@ internal readonly struct ClockHold(TimeSpan ageMax, long wallTime, bool isOutvot
         Validity validity = ValidityOf(job);
         if (validity.IsEndInDoubtAt(wallTime))
         {
-            return lease.Age.TotalMilliseconds < validity.Until - job.SentAt;
+            return lease.Age.TotalMilliseconds < validity.Until - job.AgesFrom;
         }
 
         return validity.IsEarlyAt(wallTime);
@@ -98,7 +98,7 @@ internal readonly struct ClockHold(TimeSpan ageMax, long wallTime, bool isOutvot
             return Validity.Always;
         }
 
-        long sentAt = userEvent.SentAt;
+        long sentAt = userEvent.AgesFrom;
         Validity validity = (userEvent.Admission?.Validity ?? Validity.Always).EndingBy(userEvent.ExpiresAt, sentAt);
         return ageMax > TimeSpan.Zero && sentAt != 0
             ? validity.EndingBy(sentAt + (long)ageMax.TotalMilliseconds, sentAt)

@@ -227,7 +227,7 @@ internal abstract partial class RunLauncher<TScript>(
         long now = host.WallTime;
         return userEvent.SentAt == 0
             || (now <= userEvent.ExpiresAt
-                && (ageMax <= TimeSpan.Zero || now - userEvent.SentAt <= ageMax.TotalMilliseconds));
+                && (ageMax <= TimeSpan.Zero || now - userEvent.AgesFrom <= ageMax.TotalMilliseconds));
     }
 
     private bool IsExpired(TScript script, HandlerInvocation invocation)

@@ -110,6 +110,9 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>Its alarms include those of queues.</summary>
     public bool RaisesQueueAlarms => IsAtLeast(24);
 
+    /// <summary>It runs a job that has a delay. Earlier releases only keep it.</summary>
+    public bool RunsDelayedJobs => IsAtLeast(24);
+
     /// <summary>It takes part in the trees of long events.</summary>
     public bool HoldsLongEvents => IsAtLeast(24);
 

@@ -116,12 +116,13 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
 
     /// <summary>
     /// Checks an event that has just arrived. One that this node has missed, or whose queue it lacks, may become a job
-    /// only through a member's table, which does not know its position here.
+    /// only through a member's table, which does not know its position here. So does a delayed one without its origin.
     /// </summary>
     /// <inheritdoc cref="Admit(UserEvent, long)"/>
     public Admission? AdmitArrival(UserEvent userEvent, long wallTime)
     {
         bool mayComeAsJob = userEvent.IsStored && MayBeJob(userEvent) && (userEvent.IsFetched || LacksQueue(userEvent));
+        mayComeAsJob |= userEvent is { IsStored: true, IsDelayed: true, Origin.IsKnown: false };
         bool isNew = userEvent.Signature is { } signature && used.Find(signature) is null;
         return mayComeAsJob && isNew && _signers.Of(userEvent.Name) is { } signers
             ? Admit(signers, userEvent, JobPlaceOf(userEvent), wallTime)

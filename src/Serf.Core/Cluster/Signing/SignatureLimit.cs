@@ -16,6 +16,20 @@ internal static class SignatureLimit
     /// <summary>The limit for <c>-expires</c>.</summary>
     public static TimeSpan OfDeadline(TimeSpan time) => IsWholeDays(time) ? time - TimeSpan.FromSeconds(1) : time;
 
+    /// <summary>The limit for a delayed job. It is a number of whole days only if the given one is.</summary>
+    /// <param name="limit">That of the same job without a delay.</param>
+    /// <returns>Only a deadline can exceed <see cref="Signature.LimitMax"/>.</returns>
+    public static TimeSpan WithDelay(TimeSpan limit, TimeSpan delay)
+    {
+        if (delay == TimeSpan.Zero)
+        {
+            return limit;
+        }
+
+        TimeSpan sum = limit + delay;
+        return IsWholeDays(limit) ? Covering(sum) : OfDeadline(TimeSpan.FromSeconds(Math.Ceiling(sum.TotalSeconds)));
+    }
+
     /// <summary>Whether a signed retry starts the time limit of a job again.</summary>
     public static bool IsRenewable(UserEvent job)
     {

@@ -87,11 +87,13 @@ internal sealed class BackoffPolicy(NodeContext node, WorkerRegistry registry, J
         if (retries >= 2 && HasBacklog(queue, others)
             && others.TrueForAll(static peer => peer.Member.Release.PausesBetweenRetries))
         {
-            return arrived.Union(untried.Where(job => job.AddedAt < queue.Backoff.OverdueAt)).Where(Suits);
+            return arrived.Union(untried.Where(IsOverdue)).Where(Suits);
         }
 
         // They must be first attempts.
         return arrived.Count > 0 && untried.Skip(FewCountMax).Any() ? arrived.Where(Suits) : [];
+
+        bool IsOverdue(Job job) => JobDelays.OpenSince(job, node, now) < queue.Backoff.OverdueAt;
 
         // No healthy worker could take it.
         bool Suits(Job job) => attempts.IsBestWorker(job, others, now);

@@ -92,7 +92,7 @@ internal sealed class EventPages(JobQueue queue)
     /// <summary>Recomputes the sizes from the jobs. Changes nothing.</summary>
     public void Verify()
     {
-        List<PackedEvent> events = [.. queue.Open.Concat(queue.Failed).Select(static job => job.Packed)];
+        List<PackedEvent> events = [.. queue.All.Select(static job => job.Packed)];
         HashSet<EventPage> pages = [];
         foreach (IGrouping<EventPage, PackedEvent> page in events.GroupBy(static packed => packed.Page))
         {
@@ -164,7 +164,7 @@ internal sealed class EventPages(JobQueue queue)
             CloseLastPage(template);
         }
 
-        foreach (Job job in queue.Open.Concat(queue.Failed))
+        foreach (Job job in queue.All)
         {
             PackedEvent old = job.Packed;
             if (old.Page.IsSparse)

@@ -43,7 +43,7 @@ internal interface IJobQueues
     /// <returns>Null if the name is no queue and has no unhandled events.</returns>
     QueueSummary? Summarize(ByteString name, Instant now);
 
-    /// <summary>The waiting and running jobs of a name; a cheap call.</summary>
+    /// <summary>The waiting and running jobs of a name, without delayed ones; a cheap call.</summary>
     int CountOpen(ByteString name);
 
     /// <summary>Whether events of this name are jobs; a cheap call.</summary>
@@ -54,8 +54,15 @@ internal interface IJobQueues
 
     /// <summary>Lists jobs, oldest first. Of the events without a handler, it knows only the newest.</summary>
     /// <param name="name">Empty for all queues.</param>
-    /// <param name="phase">Null for all.</param>
+    /// <param name="phase">Null for all. Only then are delayed jobs among them.</param>
     List<JobInfo> List(ByteString name, JobPhase? phase, int countMax);
+
+    /// <summary>Lists the jobs whose time has not come, the next one first.</summary>
+    /// <param name="name">Empty for all queues.</param>
+    List<JobInfo> ListDelayed(ByteString name, int countMax);
+
+    /// <summary>The IDs of all delayed jobs; much cheaper for a long queue.</summary>
+    List<EventId> ListDelayedIds(ByteString name);
 
     /// <summary>Adds <see cref="JobInfo.WaitsFor"/>, which costs too much for each look at a job.</summary>
     List<JobInfo> WithWaits(List<JobInfo> jobs, Instant now);
@@ -118,7 +125,7 @@ internal interface IJobQueues
 /// </param>
 /// <param name="WaitingCount">Includes the jobs that wait for a retry, and those of dead nodes.</param>
 /// <param name="OldestAt">
-/// When the oldest waiting job was sent, in milliseconds since 1970; 0 for none.
+/// When the oldest waiting job was sent or became due, in milliseconds since 1970; 0 for none.
 /// </param>
 /// <param name="SucceededCount">Since the start of this agent.</param>
 /// <param name="Workers">The live nodes with a <c>one:</c> handler for the name, ordered by name.</param>
@@ -134,6 +141,12 @@ internal sealed record QueueSummary(
 
     /// <summary>The waiting jobs that have failed or crashed, and will run again.</summary>
     public int RetryingCount { get; init; }
+
+    /// <summary>The jobs whose time has not come. They are in none of the other figures.</summary>
+    public int DelayedCount { get; init; }
+
+    /// <summary>The time of the next delayed job, in milliseconds since 1970; 0 for none.</summary>
+    public long NextDueAt { get; init; }
 
     /// <summary>The <see cref="JobInfo.WaitsFor"/> of the oldest waiting job, or else of a running one.</summary>
     public string WaitsFor { get; init; } = "";
@@ -170,6 +183,12 @@ internal sealed record JobInfo(
 
     /// <summary>The words after "waits for", see <see cref="JobWaits"/>; or empty.</summary>
     public string WaitsFor { get; init; } = "";
+
+    /// <summary>Its time has not come. Its phase is <see cref="JobPhase.Waiting"/> all the same.</summary>
+    public bool IsDelayed { get; init; }
+
+    /// <inheritdoc cref="UserEvent.DueAt"/>
+    public long DueAt => Event.DueAt;
 
     /// <summary>The runs that have begun.</summary>
     public int AttemptCount => State.RunCount + (State.Phase == JobPhase.Running ? 1 : 0);

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 
@@ -27,7 +28,7 @@ internal sealed class Job
 
     public Job(UserEvent userEvent, JobQueue queue, JobArrival arrival)
     {
-        Packed = queue.Pages.Pack(userEvent, arrival, userEvent.ExpiresAt);
+        Packed = queue.Pages.Pack(userEvent, arrival with { DueAt = userEvent.DueAt }, userEvent.ExpiresAt);
         KeepAdmissionOf(userEvent);
     }
 
@@ -70,6 +71,12 @@ internal sealed class Job
 
     public bool IsSigned => Template.Signature is not null;
 
+    /// <summary>It was sent with a delay. Until that is over, it is in <see cref="JobQueue.Delayed"/>.</summary>
+    public bool HasDelay => Template.IsDelayed;
+
+    /// <inheritdoc cref="UserEvent.DueAt"/>
+    public long DueAt => Packed.Arrival.DueAt;
+
     /// <summary>See <see cref="EventOrigin.Lifetime"/>.</summary>
     public TimeSpan Lifetime => TimeSpan.FromSeconds(Packed.Lifetime);
 
@@ -86,6 +93,9 @@ internal sealed class Job
 
     /// <summary>See <see cref="JobArrival.AcceptedAt"/>.</summary>
     public long AcceptedAt => Packed.Arrival.AcceptedAt;
+
+    /// <summary>The time from which its age counts, in milliseconds since 1970.</summary>
+    public long AgesFrom => HasDelay ? DueAt : AcceptedAt;
 
     /// <summary>See <see cref="JobArrival.CameAt"/>.</summary>
     public Instant CameAt => Packed.Arrival.CameAt;
@@ -151,6 +161,10 @@ internal sealed class Job
     }
 
     private UserEvent Template => Packed.Page.Template.Event;
+
+    /// <summary>Whether the member would run the job, if it is a worker.</summary>
+    public bool Selects(ClusterMember member) =>
+        Target?.Selects(member.Name, member.Tags) != false && (!HasDelay || member.Release.RunsDelayedJobs);
 
     /// <inheritdoc cref="SignatureGate.AdmitJob"/>
     public UserEvent Admit(NodeContext node, RetryRequest retry)

@@ -407,6 +407,7 @@ internal sealed class JobAntiEntropy(
             {
                 before = job.Event;
                 classifier.Accept(job, now);
+                TellIfEnded(job.Event.Id, transfer.Peer, now);
             }
             else if (record.Kind == (byte)JobRecordKind.Withdrawn)
             {
@@ -423,6 +424,15 @@ internal sealed class JobAntiEntropy(
         if (transfer.Wanted is { } wanted)
         {
             handover!.Add(copies, wanted, transfer.IsHandover, now);
+        }
+    }
+
+    // A delayed job may end long after its block was forgotten. The member then does not fetch its tombstone.
+    private void TellIfEnded(EventId id, QueuePeer peer, Instant now)
+    {
+        if (BlockChecksums.BlockOf(id.Time) < table.Completions.Floor && table.Completions.Find(id) is { } completion)
+        {
+            peers.Send(peer, new JobUpdates(Token: 0, [new JobUpdate(id, completion, null)]), now);
         }
     }
 

@@ -215,8 +215,7 @@ internal sealed class JobAttempts(
                 continue;
             }
 
-            if (job.Target?.Selects(peer.Member.Name, peer.Member.Tags) == false
-                || Unsigned.IsKeptFrom(peer, job))
+            if (!job.Selects(peer.Member) || Unsigned.IsKeptFrom(peer, job))
             {
                 continue;
             }
@@ -334,7 +333,7 @@ internal sealed class JobAttempts(
         return new HandlerInvocation(admitted, Node.Name, Node.Tags)
         {
             Attempt = last.RunCount + 1,
-            Lease = new HeldLease(job, last.FailureCount) { Age = JobDoubt.AgeOf(job, now) },
+            Lease = new HeldLease(job, last.FailureCount) { Age = JobDoubt.AgeOf(job, Node, now) },
             Retry = Node.Effects.Gate?.IdentifyRetry(admitted, last.Retry),
         };
     }

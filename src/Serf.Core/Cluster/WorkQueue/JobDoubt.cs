@@ -22,7 +22,7 @@ internal static class JobDoubt
 
         long wallTime = node.WallTime;
         UserEvent userEvent = job.Event;
-        Validity validity = Validity.Always.EndingBy(job.ExpiresAt, userEvent.SentAt);
+        Validity validity = Validity.Always.EndingBy(job.ExpiresAt, userEvent.AgesFrom);
         TimeSpan lifetime = job.Lifetime;
         if (userEvent.Signature is { } signature && node.Effects.Gate?.Signers.Of(job.Queue.Name) is not null)
         {
@@ -39,14 +39,16 @@ internal static class JobDoubt
         job.LateSince = Instant.Min(job.LateSince, now);
 
         // The job has expired for certain once this agent has had it for all of its lifetime.
-        Instant knownSince = job.AddedAt == Instant.LongAgo ? job.LateSince : job.AddedAt;
-        return now < knownSince + lifetime && now < job.LateSince + _lateMax;
+        Instant openSince = JobDelays.OpenSince(job, node, now);
+        Instant knownSince = openSince == Instant.LongAgo ? job.LateSince : openSince;
+        return now < knownSince + (lifetime - userEvent.Delay) && now < job.LateSince + _lateMax;
     }
 
     /// <returns>See <see cref="Handlers.JobLease.Age"/>.</returns>
-    public static TimeSpan AgeOf(Job job, Instant now)
+    public static TimeSpan AgeOf(Job job, NodeContext node, Instant now)
     {
         bool isDoubtOver = job.LateSince != Instant.Never;
-        return isDoubtOver || job.CameAt == Instant.LongAgo ? TimeSpan.MaxValue : now - job.CameAt;
+        Instant since = job.HasDelay ? node.Observer.Clock.InstantOf(job.DueAt, now) : job.CameAt;
+        return isDoubtOver || since == Instant.LongAgo ? TimeSpan.MaxValue : now - since;
     }
 }

@@ -39,6 +39,20 @@ internal sealed class JobMarker(
     private UserEvent? _lastSent;
     private ByteString _lastMarked;
 
+    /// <summary>A member that knows no targets; null for none.</summary>
+    public string? ForeignMember
+    {
+        get
+        {
+            if (KnownSupport != MarkSupport.None)
+            {
+                return null;
+            }
+
+            return _withoutTargets.Count > 0 ? _withoutTargets.Min.ToString() : "a member";
+        }
+    }
+
     private MarkSupport Support
     {
         get
@@ -126,9 +140,8 @@ internal sealed class JobMarker(
     /// <returns>Null, or why some member would not run this job with a <see cref="KeyMark"/>.</returns>
     public string? ObstacleOfKey(UserEvent unsent)
     {
-        if (KnownSupport == MarkSupport.None)
+        if (ForeignMember is { } member)
         {
-            string member = _withoutTargets.Count > 0 ? _withoutTargets.Min.ToString() : "a member";
             return $"a key needs Serf.Native on all members, and {member} does not show it";
         }
 

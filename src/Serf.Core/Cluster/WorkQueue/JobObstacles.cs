@@ -28,6 +28,12 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
     /// <returns>Null if the job waits only for a free worker, or for its next attempt.</returns>
     public string? OfWaiting(Job job)
     {
+        if (job.HasDelay && !IsWorker(job) && registry.WorkersOf(job.Queue.Name) is [_, ..] workers
+            && !workers.Exists(static peer => peer.Member.Release.RunsDelayedJobs))
+        {
+            return "it was delayed, so it needs a worker with Serf.Native 1.24";
+        }
+
         if (job.Target is { } target && !IsWorker(job) && OtherWorkers(job).Count == 0)
         {
             return $"no worker matches {target}";
@@ -159,5 +165,5 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
 
     private List<ClusterMember> OtherWorkers(Job job) => registry.WorkersOf(job.Queue.Name)
         .ConvertAll(static peer => peer.Member)
-        .FindAll(member => job.Target?.Selects(member.Name, member.Tags) != false);
+        .FindAll(job.Selects);
 }

@@ -55,14 +55,23 @@ internal sealed class JobQueue(ByteString name)
     /// <summary>The name is no queue, and no handler of this node is about to make it one.</summary>
     public bool IsUnhandled => !IsDeclared && !HasOwnHandler;
 
+    /// <summary>They are not among the <see cref="Open"/> ones yet.</summary>
+    public DelayedJobs Delayed { get; } = new();
+
     public JobSet Failed { get; } = [];
+
+    /// <summary>The open, the delayed and the failed jobs.</summary>
+    public IEnumerable<Job> All => Open.Concat(Delayed.ById).Concat(Failed);
+
+    /// <summary>The number of <see cref="All"/>.</summary>
+    public int Count => Open.Count + Delayed.Count + Failed.Count;
 
     public LatestJob LatestFailed { get; } = new();
 
-    /// <summary>The open jobs that have files.</summary>
+    /// <summary>The open and delayed jobs that have files.</summary>
     public JobSet WithFiles { get; } = [];
 
-    /// <summary>The open and failed jobs that have a signature.</summary>
+    /// <summary>The jobs that have a signature.</summary>
     public int SignedCount { get; set; }
 
     /// <summary>The open jobs whose phase is <see cref="JobPhase.Running"/>.</summary>
@@ -87,6 +96,30 @@ internal sealed class JobQueue(ByteString name)
     public CompletionRate Rate => field ??= new();
 
     public QueueEntry Entry => new(Name, Epoch, HandledUntil);
+
+    /// <summary>A job that was delayed has the place of its sending, so an older job may be behind it.</summary>
+    /// <param name="jobs">Open jobs, in their order.</param>
+    /// <returns>The one that has been open for the longest time, among the first ones; null for none.</returns>
+    public static Job? LongestOpen(IEnumerable<Job> jobs)
+    {
+        const int LookCountMax = 1024;
+        Job? longest = null;
+        foreach (Job job in jobs.Take(LookCountMax))
+        {
+            if (longest is null || job.AgesFrom < longest.AgesFrom)
+            {
+                longest = job;
+            }
+
+            // All later jobs were sent after it.
+            if (!job.HasDelay)
+            {
+                break;
+            }
+        }
+
+        return longest;
+    }
 
     /// <summary>The open jobs, backwards from a point between the oldest and the newest one.</summary>
     /// <param name="fraction">0 for the oldest job, 1 for the newest.</param>
@@ -131,11 +164,12 @@ internal sealed class JobQueue(ByteString name)
         }
     }
 
-    /// <summary>Adds the open and the failed jobs in a range of Lamport times to a list.</summary>
+    /// <summary>Adds all jobs in a range of Lamport times to a list.</summary>
     /// <param name="last">The last time, inclusive.</param>
     public void Collect(ulong first, ulong last, List<Job> jobs)
     {
         jobs.AddRange(Open.Between(first, last));
+        jobs.AddRange(Delayed.ById.Between(first, last));
         jobs.AddRange(Failed.Between(first, last));
     }
 }

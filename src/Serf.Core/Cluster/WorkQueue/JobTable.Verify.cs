@@ -23,11 +23,12 @@ internal sealed partial class JobTable
         {
             Invariant.Holds(Find(queue.Name) == queue);
             VerifyQueue(queue, totals);
-            jobCount += queue.Open.Count + queue.Failed.Count;
+            jobCount += queue.Count;
         }
 
         Invariant.Holds(jobCount == _jobs.Count, "each job is in its queue");
         Invariant.Holds(totals.ExpiringCount == Expiring.Count, "only open jobs expire");
+        Invariant.Holds(DelayedCount == Queues.Sum(static queue => queue.Delayed.Count));
         totals.Verify(JobSize, JobSums);
     }
 
@@ -52,6 +53,14 @@ internal sealed partial class JobTable
             }
         }
 
+        Invariant.Holds(queue.Delayed.ByTime.Order(Job.ById).SequenceEqual(queue.Delayed.ById), "each delay will end");
+        foreach (Job job in queue.Delayed.ById)
+        {
+            VerifyJob(job, queue, totals);
+            Invariant.Holds(DelayedJobs.MayHave(job, job.State), "a job that has run is not delayed");
+            Invariant.Holds(job is { Holder: null, Round: null }, "nobody asks for a delayed job");
+        }
+
         foreach (Job job in queue.Failed)
         {
             VerifyJob(job, queue, totals);
@@ -60,8 +69,9 @@ internal sealed partial class JobTable
 
         Invariant.Holds(runningCount == queue.Running.Count, "only running jobs are listed as running");
         Invariant.Holds(queue.RetryingCount == queue.Open.Count(static job => job.State.AwaitsRetry));
-        Invariant.Holds(queue.SignedCount == queue.Open.Concat(queue.Failed).Count(static job => job.IsSigned));
-        Invariant.Holds(queue.WithFiles.SequenceEqual(queue.Open.Where(static job => job.Files is not null)));
+        Invariant.Holds(queue.SignedCount == queue.All.Count(static job => job.IsSigned));
+        Invariant.Holds(queue.WithFiles.SequenceEqual(
+            queue.Open.Concat(queue.Delayed.ById).Where(static job => job.Files is not null).Order(Job.ById)));
         Invariant.Holds(queue.Size == totals.Size - sizeBefore, "the size of a queue is that of its jobs");
         queue.Pages.Verify();
     }

@@ -29,6 +29,9 @@ internal sealed partial class JobTable(long room)
     /// <summary>The open jobs that have a time limit, the earliest first.</summary>
     public SortedSet<Job> Expiring { get; } = new(Job.ByExpiry);
 
+    /// <summary>The sum of <see cref="DelayedJobs.Count"/>.</summary>
+    public int DelayedCount { get; private set; }
+
     public CompletionIndex Completions { get; } = new(room / 32);
 
     /// <summary>Built at its first use, so that a node whose senders have no keys does not pay for it.</summary>
@@ -75,8 +78,8 @@ internal sealed partial class JobTable(long room)
     }
 
     /// <summary>The sum of <see cref="JobSet.VisitCount"/>.</summary>
-    public long VisitCount =>
-        _jobs.VisitCount + Queues.Sum(static queue => queue.Open.VisitCount + queue.Failed.VisitCount);
+    public long VisitCount => _jobs.VisitCount + Queues.Sum(
+        static queue => queue.Open.VisitCount + queue.Delayed.ById.VisitCount + queue.Failed.VisitCount);
 
     /// <summary>The events of the signed jobs, open or failed, and the copies of waiting events.</summary>
     public IEnumerable<UserEvent> SignedEvents() => Queues.SelectMany(static queue => SignedJobsOf(queue)
@@ -151,10 +154,18 @@ internal sealed partial class JobTable(long room)
     public void SetState(Job job, JobState state)
     {
         bool moves = (state.Phase == JobPhase.Failed) != (job.State.Phase == JobPhase.Failed);
+        moves |= job.Queue.Delayed.Contains(job) && !DelayedJobs.MayHave(job, state);
         Count(job, isAdded: false, moves);
         job.State = state;
         Count(job, isAdded: true, moves);
         Journal?.WriteState(job);
+    }
+
+    /// <summary>The time of a delayed job has come. The journal need not know, because the time stays.</summary>
+    public void Open(Job job)
+    {
+        Move(job, isAdded: false, isDelayed: true);
+        Move(job, isAdded: true, isDelayed: false);
     }
 
     /// <summary>Replaces the event of a job with another copy of it.</summary>
@@ -233,7 +244,7 @@ internal sealed partial class JobTable(long room)
 
     public void SetEpoch(JobQueue queue, ulong epoch)
     {
-        List<Job> jobs = epoch == queue.Epoch ? [] : [.. queue.Open, .. queue.Failed];
+        List<Job> jobs = epoch == queue.Epoch ? [] : [.. queue.All];
         jobs.ForEach(job => Count(job, isAdded: false, moves: false));
         queue.Epoch = epoch;
         jobs.ForEach(job => Count(job, isAdded: true, moves: false));
@@ -309,12 +320,7 @@ internal sealed partial class JobTable(long room)
 
         if (moves)
         {
-            Place(job.State.Phase == JobPhase.Failed ? queue.Failed : queue.Open, job, isAdded);
-        }
-
-        if (moves && job is { ExpiresAt: < long.MaxValue, State.Phase: not JobPhase.Failed })
-        {
-            _ = isAdded ? Expiring.Add(job) : Expiring.Remove(job);
+            Move(job, isAdded, isDelayed: isAdded ? DelayedJobs.MayHave(job, job.State) : queue.Delayed.Contains(job));
         }
 
         if (job.State.Phase == JobPhase.Running)
@@ -328,6 +334,35 @@ internal sealed partial class JobTable(long room)
         }
 
         Index(job, isAdded, moves);
+    }
+
+    private void Move(Job job, bool isAdded, bool isDelayed)
+    {
+        JobQueue queue = job.Queue;
+        if (isDelayed && isAdded)
+        {
+            queue.Delayed.Add(job);
+            DelayedCount++;
+        }
+        else if (isDelayed)
+        {
+            queue.Delayed.Remove(job);
+            DelayedCount--;
+        }
+        else if (job.State.Phase == JobPhase.Failed)
+        {
+            Place(queue.Failed, job, isAdded);
+        }
+        else
+        {
+            Place(queue.Open, job, isAdded);
+
+            // A delayed job is not among these, so a fast clock cannot end it before its time.
+            if (job.ExpiresAt < long.MaxValue)
+            {
+                _ = isAdded ? Expiring.Add(job) : Expiring.Remove(job);
+            }
+        }
     }
 
     // What saves other parts a search through all jobs.
@@ -356,7 +391,7 @@ internal sealed partial class JobTable(long room)
     }
 
     private static IEnumerable<Job> SignedJobsOf(JobQueue queue) =>
-        queue.SignedCount == 0 ? [] : queue.Open.Concat(queue.Failed).Where(static job => job.IsSigned);
+        queue.SignedCount == 0 ? [] : queue.All.Where(static job => job.IsSigned);
 
     private static void Place(JobSet set, Job job, bool isAdded)
     {
@@ -370,13 +405,14 @@ internal sealed partial class JobTable(long room)
         }
     }
 
-    private static int CountOf(JobQueue queue) => queue.Open.Count + (queue.Waiting?.CountAt(wallTime: 0) ?? 0);
+    private static int CountOf(JobQueue queue) =>
+        queue.Open.Count + queue.Delayed.Count + (queue.Waiting?.CountAt(wallTime: 0) ?? 0);
 
     private void Forget(JobQueue queue)
     {
         OnForgotten?.Invoke(queue);
         queue.Waiting?.Ranges.ForEach(range => UnindexedEnd = Math.Max(UnindexedEnd, range.Last + 1));
-        List<Job> jobs = [.. queue.Open, .. queue.Failed];
+        List<Job> jobs = [.. queue.All];
         jobs.ForEach(Unlink);
         _byName.Remove(queue.Name);
         Queues.Remove(queue);

@@ -141,7 +141,7 @@ internal sealed class JobWaits
             return false;
         }
 
-        return job.Target?.Selects(taker.Peer.Member.Name, taker.Peer.Member.Tags) != false;
+        return job.Selects(taker.Peer.Member);
     }
 
     private sealed record Taker(QueuePeer Peer, WorkerSummary Worker, Delay Delay, TimeSpan BusyTime);

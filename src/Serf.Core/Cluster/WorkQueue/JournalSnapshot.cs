@@ -23,10 +23,10 @@ internal sealed class JournalSnapshot
     {
         _head = head.ToArray();
         _tombstones = [.. table.Completions.Blocks.Select(block => (block, table.Completions.KeysOf(block)))];
-        _jobs = new(table.Queues.Sum(static queue => queue.Open.Count + queue.Failed.Count));
+        _jobs = new(table.Queues.Sum(static queue => queue.Count));
         foreach (JobQueue queue in table.Queues)
         {
-            foreach (Job job in queue.Open.Concat(queue.Failed))
+            foreach (Job job in queue.All)
             {
                 _jobs.Add((job.Packed, job.State));
             }

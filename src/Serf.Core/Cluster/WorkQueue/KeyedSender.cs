@@ -58,8 +58,10 @@ internal sealed class KeyedSender(
         }
 
         // The same nodes in another order must not make another job.
-        if (unsent.Target is { Nodes.Count: > 1 } target)
+        if (unsent.Target is { Nodes.Count: > 1 })
         {
+            // Unlike that of the event, this target has the files and the delay.
+            EventTarget target = EventTarget.In(order.WireName);
             List<ByteString> nodes = [.. target.Nodes];
             nodes.Sort(static (left, right) => left.CompareTo(right));
             order = order with { WireName = target.WithNodes(nodes).AddTo(EventTarget.NameIn(order.WireName)) };

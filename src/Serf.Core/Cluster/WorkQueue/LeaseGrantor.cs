@@ -55,6 +55,13 @@ internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePar
     {
         _firstTime ??= sent.LamportTime;
         _lastTime = Math.Max(_lastTime, sent.LamportTime);
+
+        // Each worker asks for such a job by itself, when it is due.
+        if (sent.IsDelayed)
+        {
+            return;
+        }
+
         WaitList list = WaitListOf(EventOrigin.HashOf(sent.Name.Span));
         list.LastTime = sent.LamportTime;
         if (list.Waiting.Count > 0 && list.Unasked.Count < Limits.StoredQueueCountMax)

@@ -145,6 +145,12 @@ internal sealed class LeaseResponder(
             return false;
         }
 
+        // Only the requester knows whether it would run the job, and whether it takes it for due.
+        if (job.HasDelay)
+        {
+            return false;
+        }
+
         if (grantor.IsGiven(job.Id) || collisions.Holds(job.Id) || unsigned.IsKeptFrom(requester, job))
         {
             return false;

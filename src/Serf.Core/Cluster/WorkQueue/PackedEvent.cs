@@ -8,7 +8,11 @@ namespace Serf.Cluster.WorkQueue;
 /// <param name="AcceptedAt">When a node first accepted the event, in milliseconds since 1970.</param>
 /// <param name="CameAt">The same moment on this node's monotonic clock.</param>
 /// <param name="AddedAt">When it reached this node's table, which after a partition is much later.</param>
-internal readonly record struct JobArrival(long AcceptedAt, Instant CameAt, Instant AddedAt);
+internal readonly record struct JobArrival(long AcceptedAt, Instant CameAt, Instant AddedAt)
+{
+    /// <inheritdoc cref="UserEvent.DueAt"/>
+    public long DueAt { get; init; }
+}
 
 /// <summary>
 /// The event of a job, as bytes in a page: its differences from the page's template. It never changes, so other
@@ -78,6 +82,11 @@ internal readonly record struct PackedEvent(EventId Id, EventPage Page, int Offs
         Varint.Write((ulong)(arrival.AcceptedAt ^ template.Arrival.AcceptedAt), output);
         Varint.Write((ulong)(arrival.CameAt.Nanoseconds ^ template.Arrival.CameAt.Nanoseconds), output);
         Varint.Write((ulong)(arrival.AddedAt.Nanoseconds ^ arrival.CameAt.Nanoseconds), output);
+        if (template.Event.IsDelayed)
+        {
+            Varint.Write((ulong)(arrival.DueAt ^ arrival.AcceptedAt), output);
+        }
+
         Varint.WriteText(userEvent.WireName == template.Event.WireName ? [] : userEvent.WireName.Span, output);
         Varint.WriteText(userEvent.Payload, output);
         Varint.Write((ulong)(userEvent.Origin.SentAt ^ arrival.AcceptedAt), output);
@@ -145,7 +154,8 @@ internal readonly record struct PackedEvent(EventId Id, EventPage Page, int Offs
         long acceptedAt = (long)parts.Number() ^ first.AcceptedAt;
         long cameAt = (long)parts.Number() ^ first.CameAt.Nanoseconds;
         long addedAt = (long)parts.Number() ^ cameAt;
-        return (lifetime, new JobArrival(acceptedAt, new Instant(cameAt), new Instant(addedAt)));
+        long dueAt = Page.Template.Event.IsDelayed ? (long)parts.Number() ^ acceptedAt : 0;
+        return (lifetime, new JobArrival(acceptedAt, new Instant(cameAt), new Instant(addedAt)) { DueAt = dueAt });
     }
 
     private ReadOnlySpan<byte> ReadWireName(scoped ref VarintReader parts) =>

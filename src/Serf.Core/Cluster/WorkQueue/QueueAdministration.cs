@@ -115,6 +115,11 @@ internal sealed class QueueAdministration(
                 Collect(phase == JobPhase.Running ? queue.Running : queue.Open);
             }
 
+            if (phase is null)
+            {
+                Collect(queue.Delayed.ById);
+            }
+
             if (phase is null or JobPhase.Failed)
             {
                 Collect(queue.Failed);
@@ -149,6 +154,16 @@ internal sealed class QueueAdministration(
         }
     }
 
+    public List<JobInfo> ListDelayed(ByteString name, int countMax) =>
+    [
+        .. table.Queues.Where(queue => name.IsEmpty || queue.Name == name)
+            .SelectMany(queue => queue.Delayed.ByTime.Take(countMax))
+            .OrderBy(static job => job.DueAt).Take(countMax).Select(Describe),
+    ];
+
+    public List<EventId> ListDelayedIds(ByteString name) =>
+        [.. table.Find(name)?.Delayed.ById.Select(static job => job.Id) ?? []];
+
     public List<JobInfo> WithWaits(List<JobInfo> jobs, Instant now)
     {
         Dictionary<JobQueue, JobWaits> byQueue = [];
@@ -157,6 +172,11 @@ internal sealed class QueueAdministration(
             if (table.Find(info.Id) is not { } job)
             {
                 return info;
+            }
+
+            if (job.Queue.Delayed.Contains(job))
+            {
+                return info with { WaitsFor = JobDelays.WaitOf(job, Node, now) };
             }
 
             if (!byQueue.TryGetValue(job.Queue, out JobWaits? waits))
@@ -209,6 +229,11 @@ internal sealed class QueueAdministration(
         if (last.Retry.Number == retry.Number)
         {
             return null;
+        }
+
+        if (job.Queue.Delayed.Contains(job))
+        {
+            return $"job {id} has not failed: it is delayed";
         }
 
         bool needsRenewal = last.Phase == JobPhase.Waiting && obstacles.HasExpiredSignature(job);
@@ -420,13 +445,15 @@ internal sealed class QueueAdministration(
         string name = hash == 0 ? "" : peers.Find(hash)?.Member.Name.ToString() ?? $"{hash:x8}";
         JobPhase phase = peers.PhaseOf(job);
         JobState state = job.State;
-        if (phase == JobPhase.Waiting && obstacles.OfWaiting(job) is { } obstacle)
+        bool isDelayed = job.Queue.Delayed.Contains(job);
+        if (phase == JobPhase.Waiting && !isDelayed && obstacles.OfWaiting(job) is { } obstacle)
         {
             state = state with { Reason = ByteString.FromText(FailureText.WithEarlier(obstacle, $"{state.Reason}")) };
         }
 
         return new JobInfo(job.Id, job.Event, job.AcceptedAt, phase, name, state)
         {
+            IsDelayed = isDelayed,
             IsHeldHere = job.Holder is not null,
             KeptUntil = job.Queue.IsUnhandled ? unhandled?.EndOf(job.Event, job.AcceptedAt) ?? 0 : 0,
         };
@@ -450,6 +477,8 @@ internal sealed class QueueAdministration(
         {
             WaitReason = oldest is null ? "" : obstacles.OfWaiting(oldest) ?? "",
             RetryingCount = queue.RetryingCount,
+            DelayedCount = queue.Delayed.Count,
+            NextDueAt = queue.Delayed.Next?.DueAt ?? 0,
             WaitsFor = (oldest ?? queue.Open.Min) is { } first ? WaitOf(first, WaitsOf(queue, workers, now)) : "",
         };
     }
@@ -475,6 +504,11 @@ internal sealed class QueueAdministration(
         if (queue.Waiting?.CurrentAt(Node.WallTime).FirstOrDefault() is { } range)
         {
             return range.FirstAt;
+        }
+
+        if (JobQueue.LongestOpen(queue.Open.Where(job => peers.PhaseOf(job) == JobPhase.Waiting)) is { } longest)
+        {
+            return longest.AgesFrom;
         }
 
         return List(queue.Name, JobPhase.Waiting, 1) is [{ } oldest] ? oldest.SentAt : 0;

@@ -5,8 +5,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.WorkQueue;
 
 /// <summary>Tells the <see cref="QueueCondition"/> of each queue, and notes when workers go.</summary>
-/// <param name="self">The name of this node.</param>
-internal sealed class QueueConditions(ByteString self, QueuePeers peers, JobTable table, IJobQueues queues)
+internal sealed class QueueConditions(NodeContext node, QueuePeers peers, JobTable table, IJobQueues queues)
 {
     /// <summary>Ordered by name. Events without a handler are no jobs yet, so their names are left out.</summary>
     public List<QueueCondition> List(Instant now) =>
@@ -40,7 +39,7 @@ internal sealed class QueueConditions(ByteString self, QueuePeers peers, JobTabl
     {
         foreach (JobQueue queue in table.Queues.FindAll(one => one.HasOwnHandler && !names.Contains(one.Name)))
         {
-            queue.Grace.RecordLoss(self, now);
+            queue.Grace.RecordLoss(node.Name, now);
         }
     }
 
@@ -62,7 +61,8 @@ internal sealed class QueueConditions(ByteString self, QueuePeers peers, JobTabl
         {
             LastFailed = FailureOf(queue.LatestFailed.Find(queue.Failed)),
             LastFailing = queue.Streak.IsLasting ? FailureOf(queue.Streak.Last) : null,
-            IsWorkerOverdue = queue.Open.Min is { } oldest && queue.Grace.IsOver(oldest, now),
+            IsWorkerOverdue = JobQueue.LongestOpen(queue.Open) is { } oldest
+                && queue.Grace.IsOver(JobDelays.OpenSince(oldest, node, now), now),
             LastWorker = queue.Grace.LastWorker.ToString(),
         };
     }
@@ -75,7 +75,7 @@ internal sealed class QueueConditions(ByteString self, QueuePeers peers, JobTabl
         }
 
         // The node of a retry that still runs has not failed it.
-        uint node = job.State is { Phase: JobPhase.Running, FailedOn: [uint last, ..] } ? last : job.State.Node;
-        return new JobFailure(job.Id, peers.Find(node)?.Member.Name.ToString() ?? "", job.State.Reason.ToString());
+        uint worker = job.State is { Phase: JobPhase.Running, FailedOn: [uint last, ..] } ? last : job.State.Node;
+        return new JobFailure(job.Id, peers.Find(worker)?.Member.Name.ToString() ?? "", job.State.Reason.ToString());
     }
 }

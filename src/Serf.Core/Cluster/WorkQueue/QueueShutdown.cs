@@ -221,9 +221,10 @@ internal sealed class QueueShutdown(
 
         foreach (JobQueue queue in table.Queues.FindAll(static one => one.IsDeclared && one.Size > 0))
         {
+            int openCount = queue.Open.Count + queue.Delayed.Count;
             Node.Log.Write(
                 LogLevel.Warn,
-                $"serf: Work queue: no other member has confirmed that it stores the {queue.Open.Count} "
+                $"serf: Work queue: no other member has confirmed that it stores the {openCount} "
                 + $"open and {queue.Failed.Count} failed jobs of '{queue.Name}'. "
                 + (table.Journal is null ? "They may be lost" : "Keep this event store"));
         }

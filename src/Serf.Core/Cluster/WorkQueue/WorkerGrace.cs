@@ -32,6 +32,6 @@ internal sealed class WorkerGrace
     /// <summary>This agent starts, perhaps together with the workers, and knows none of them yet.</summary>
     public void RecordStart(Instant now) => _until = now + _restartTime;
 
-    /// <param name="oldest">The oldest open job.</param>
-    public bool IsOver(Job oldest, Instant now) => _until <= now && oldest.AddedAt + _idleTime <= now;
+    /// <param name="openSince">Since when the oldest open job could run.</param>
+    public bool IsOver(Instant openSince, Instant now) => _until <= now && openSince + _idleTime <= now;
 }

@@ -63,6 +63,7 @@ internal static class RpcErrors
         ("the agent cannot vote", RpcErrorKind.MissingFeature),
         ("an event for some nodes only needs", RpcErrorKind.MissingFeature),
         (EventRejection.UnusableKeyPrefix, RpcErrorKind.MissingFeature),
+        (EventRejection.UndelayablePrefix, RpcErrorKind.MissingFeature),
         ("no member is named", RpcErrorKind.BadTarget),
         ("no member matches", RpcErrorKind.BadTarget),
         (RpcNames.NotReady, RpcErrorKind.NotReady),

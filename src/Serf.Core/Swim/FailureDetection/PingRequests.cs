@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Primitives;
 using Serf.Swim.Membership;
+using Serf.Wire.Messages;
 
 namespace Serf.Swim.FailureDetection;
 
@@ -71,14 +72,30 @@ internal sealed class PingRequests(SwimContext node, PingSender sender) : SwimPa
         return true;
     }
 
+    /// <inheritdoc cref="SwimNode.AskHealth"/>
+    public void AskHealth(ByteString name, in NodeAddress address, Instant now)
+    {
+        // Other pings must still find room.
+        if (_calls.Count < PingCallCountMax / 2
+            && Begin(name.Span, address, now, static _ => { }) is > 0 and uint number)
+        {
+            _calls[number].HealthOf = name;
+        }
+    }
+
     public bool IsOpen(uint number) => _calls.ContainsKey(number);
 
     /// <returns>True if the ack answers one of these pings.</returns>
-    public bool HandleAck(uint number, Instant now)
+    public bool HandleAck(in Ack ack, Instant now)
     {
-        if (!_calls.TryGetValue(number, out Call? call))
+        if (!_calls.TryGetValue(ack.SequenceNumber, out Call? call))
         {
             return false;
+        }
+
+        if (!call.HealthOf.IsEmpty && Node.Members.Find(call.HealthOf.Span) is { } member)
+        {
+            Node.Observer.HealthReported(member, now - call.Sent, new NodeHealth(ack.Clock, ack.DiskError), now);
         }
 
         End(call, now - call.Sent);
@@ -105,6 +122,9 @@ internal sealed class PingRequests(SwimContext node, PingSender sender) : SwimPa
         public uint Number => number;
 
         public Instant Sent => sent;
+
+        /// <summary>The member whose health is wanted; empty for none.</summary>
+        public ByteString HealthOf { get; set; }
 
         public Action<TimeSpan?> OnCompleted => onCompleted;
     }

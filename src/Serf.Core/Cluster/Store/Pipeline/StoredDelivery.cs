@@ -152,7 +152,8 @@ internal sealed class StoredDelivery
         Action<UserEvent?, string?> written,
         Instant now,
         ulong timeMin = 0,
-        bool isAwaited = false)
+        bool isAwaited = false,
+        long sentAt = 0)
     {
         if (_isClosed)
         {
@@ -189,7 +190,8 @@ internal sealed class StoredDelivery
             }
 
             _eventState.Clock.WitnessClock(timeMin);
-            Write(name, payload, coalesce, new(_sender, _node.Effects.WallTime, 0, lifetime), written, isAwaited);
+            EventOrigin origin = new(_sender, sentAt == 0 ? _node.Effects.WallTime : sentAt, 0, lifetime);
+            Write(name, payload, coalesce, origin, written, isAwaited);
         }
 
         bool isTaken = CatchUp.TryRunWhenCurrent(Run, now);
@@ -243,7 +245,9 @@ internal sealed class StoredDelivery
         Writer.Run((store, _) =>
         {
             UserEvent sent = store.Find(stored, []) ?? collision;
-            return at => Send(sent.WireName, sent.Payload, sent.Coalesce, sent.Origin.Lifetime, written, at, timeMin);
+            return at => Send(
+                sent.WireName, sent.Payload, sent.Coalesce, sent.Origin.Lifetime, written, at, timeMin,
+                sentAt: sent.IsDelayed ? sent.Origin.SentAt : 0);
         });
     }
 

@@ -1,0 +1,210 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Members;
+
+/// <summary>Bounds for a clock, as the ticks since 1970 that it is ahead of this node's monotonic clock.</summary>
+/// <param name="JumpCount">How often this node's wall clock had jumped before the reading.</param>
+internal readonly record struct ClockReading(long Lower, long Upper, int JumpCount);
+
+/// <summary>
+/// The time that most clocks of the cluster show (<c>docs/protocol/queue.md#the-clusters-time</c>). The members' clocks
+/// are read from their acks, and go on with the monotonic clock. This node's wall clock is only one among them.
+/// </summary>
+internal sealed class ClusterClock(NodeContext node, IMemberView members, AbsentMembers absent)
+{
+    /// <summary>How often <see cref="Ask"/> has an effect.</summary>
+    public static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(100);
+
+    // Machines that have died and were replaced stay expected, and must not stop all delays.
+    private const int AbsentQuorumMax = 3;
+
+    private const int AskCountMax = 64;
+
+    // The end of the year 9999.
+    private const long WallTimeMax = 253_402_300_799_999;
+
+    private const long JumpTicksMin = 250 * TimeSpan.TicksPerMillisecond;
+
+    // Bounds that are further apart come from clocks that disagree.
+    private const long SpreadTicksMax = 5 * TimeSpan.TicksPerSecond;
+
+    // No report comes when a member is no longer expected back.
+    private static readonly TimeSpan _countLifetime = TimeSpan.FromSeconds(1);
+
+    // The readings of the other members, in ascending order.
+    private readonly List<long> _lowers = [];
+    private readonly List<long> _uppers = [];
+    private readonly List<ClusterMember> _unread = [];
+    private Instant _countedUntil = Instant.LongAgo;
+    private Instant _askAt = Instant.LongAgo;
+    private bool _missesMembers;
+
+    // Among this many clocks, one is right.
+    private int _safeCount;
+    private long _ownLead;
+    private int _jumpCount;
+
+    // A lower bound that needs no member.
+    private long _leastLead = long.MinValue;
+
+    /// <summary>The node expects a cluster, and does not know its members yet.</summary>
+    public Func<Instant, bool> AwaitsCluster { get; set; } = static _ => false;
+
+    /// <summary>The clocks that have to be known, this node's included.</summary>
+    public int Quorum { get; private set; }
+
+    /// <summary>A member has answered a ping.</summary>
+    public void Record(ByteString name, TimeSpan roundTrip, long wallTime, Instant now)
+    {
+        NoticeJump(now);
+        if (wallTime is > 0 and <= WallTimeMax && members.Find(name.Span) is { } member)
+        {
+            long lower = LeadOf(wallTime, now);
+            member.Clock = new ClockReading(lower, lower + roundTrip.Ticks + TimeSpan.TicksPerMillisecond, _jumpCount);
+            OnMembersChanged();
+        }
+    }
+
+    /// <summary>Some node has had this time from <see cref="LatestTime"/>.</summary>
+    public void RecordPast(long time, Instant now) =>
+        _leastLead = Math.Max(_leastLead, LeadOf(Math.Min(time, WallTimeMax), now) - SpreadTicksMax);
+
+    public void OnMembersChanged() => _countedUntil = Instant.LongAgo;
+
+    /// <summary>A quorum of clocks is known.</summary>
+    public bool IsKnown(Instant now)
+    {
+        Count(now);
+        return _lowers.Count + 1 >= Quorum && (_missesMembers || !AwaitsCluster(now));
+    }
+
+    /// <returns>A time that has passed for certain, in milliseconds since 1970.</returns>
+    public long EarliestTime(Instant now) => (LowerLead(now) + TicksOf(now)) / TimeSpan.TicksPerMillisecond;
+
+    /// <returns>A time that has not passed yet; null if too few clocks are known to agree.</returns>
+    public long? LatestTime(Instant now)
+    {
+        if (!IsKnown(now) || _uppers.Count + 1 < Quorum)
+        {
+            return null;
+        }
+
+        int rank = Math.Max(_safeCount, (_uppers.Count + 2) / 2);
+        long lower = LowerLead(now);
+        long upper = Math.Max(lower, ValueAt(rank - 1, _uppers, _ownLead + TimeSpan.TicksPerMillisecond));
+        return upper - lower > SpreadTicksMax ? null : ((upper + TicksOf(now)) / TimeSpan.TicksPerMillisecond) + 1;
+    }
+
+    /// <returns>When <see cref="EarliestTime"/> reaches a time, or has reached it.</returns>
+    public Instant InstantOf(long time, Instant now)
+    {
+        long milliseconds = Math.Min(time, WallTimeMax) - EarliestTime(now);
+        return now + TimeSpan.FromMilliseconds(milliseconds);
+    }
+
+    /// <summary>Pings live members whose clocks are not known. Probes would take a second for each.</summary>
+    /// <returns>Whether there are any.</returns>
+    public bool Ask(Instant now)
+    {
+        Count(now);
+        if (_unread.Count > 0 && now >= _askAt)
+        {
+            _askAt = now + AskInterval;
+            int first = node.Random.Next(_unread.Count);
+            for (int index = 0; index < Math.Min(_unread.Count, AskCountMax); index++)
+            {
+                ClusterMember member = _unread[(first + index) % _unread.Count];
+                node.Swim.AskHealth(member.Name, member.Address, now);
+            }
+        }
+
+        return _unread.Count > 0;
+    }
+
+    private static long TicksOf(Instant now) => now.Nanoseconds / TimeSpan.NanosecondsPerTick;
+
+    private static long LeadOf(long wallTime, Instant now) => (wallTime * TimeSpan.TicksPerMillisecond) - TicksOf(now);
+
+    // The value at an index of the sorted list, if the own value were in it.
+    private static long ValueAt(int index, List<long> others, long own)
+    {
+        long before = index > 0 ? others[index - 1] : long.MinValue;
+        long after = index < others.Count ? others[index] : long.MaxValue;
+        return Math.Clamp(own, before, after);
+    }
+
+    private long LowerLead(Instant now)
+    {
+        if (!IsKnown(now))
+        {
+            return Math.Max(_leastLead, LeadOf(wallTime: 0, now));
+        }
+
+        int count = _lowers.Count + 1;
+        return ValueAt(count - Math.Max(_safeCount, (count / 2) + 1), _lowers, _ownLead);
+    }
+
+    // The clock was set, or the machine has slept and its monotonic clock has stood still.
+    private void NoticeJump(Instant now)
+    {
+        long lead = LeadOf(node.WallTime, now);
+        if (Math.Abs(lead - _ownLead) >= JumpTicksMin)
+        {
+            _jumpCount++;
+            OnMembersChanged();
+        }
+
+        _ownLead = lead;
+    }
+
+    private void Count(Instant now)
+    {
+        NoticeJump(now);
+        if (now < _countedUntil)
+        {
+            return;
+        }
+
+        _countedUntil = now + _countLifetime;
+        List<ClusterMember> others = members.FindOthers(IsCounted);
+        others.Sort(static (left, right) => left.Name.CompareTo(right.Name));
+        int liveCount = 1 + others.FindAll(IsLive).Count;
+        int allCount = 1 + others.Count + absent.Unseen(now).Count;
+        _missesMembers = allCount > liveCount;
+        _safeCount = Math.Max((liveCount + 1) / 2, Math.Min((allCount + 1) / 2, AbsentQuorumMax));
+        Quorum = Math.Max(_safeCount, (liveCount / 2) + 1);
+        _unread.Clear();
+        _unread.AddRange(others.FindAll(member => IsLive(member) && !IsRead(member)));
+
+        // After a jump, the earlier readings are still lower bounds, but may be far too low.
+        List<ClusterMember> read = others.FindAll(IsRead);
+        List<ClusterMember> bounding = read.Count + 1 >= Quorum ? read : others.FindAll(one => one.Clock is not null);
+        Fill(_uppers, read.ConvertAll(static member => member.Clock!.Value.Upper));
+        Fill(_lowers, bounding.ConvertAll(static member => member.Clock!.Value.Lower));
+    }
+
+    private static void Fill(List<long> sorted, List<long> values)
+    {
+        sorted.Clear();
+        sorted.AddRange(values);
+        sorted.Sort();
+    }
+
+    private bool IsRead(ClusterMember member) => member.Clock?.JumpCount == _jumpCount;
+
+    private static bool IsLive(ClusterMember member) => member.Status is MemberStatus.Alive or MemberStatus.Leaving;
+
+    private static bool IsCounted(ClusterMember member)
+    {
+        // Nothing is known about the program of a member that failed before this node's start.
+        if (!member.Release.ReportsHealth && member.Versions != default)
+        {
+            return false;
+        }
+
+        // This node may be the one that is cut off.
+        return IsLive(member) || member.IsExpected || member is { Status: MemberStatus.Failed, Clock: not null };
+    }
+}

@@ -1,0 +1,211 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Events;
+using Serf.Cluster.Members;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// Sends a job with a delay, if it can run at its time and no sooner (<c>docs/protocol/queue.md#sending</c>).
+/// </summary>
+/// <param name="awaitsQueues">The node is about to learn which names are queues.</param>
+internal sealed class DelayedSender(
+    NodeContext node, JobTable table, QueuePeers peers, WorkerRegistry registry, JobMarker marker,
+    UserEventProcessor events, KeyedSender keyed, Func<bool> awaitsQueues)
+    : NodePart(node)
+{
+    // Members answer much sooner, unless they are cut off.
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(10);
+
+    private readonly Queue<Call> _postponed = new();
+    private bool _isClosed;
+
+    private ClusterClock Clock => Node.Observer.Clock;
+
+    public static bool IsDelayed(ReadOnlySpan<byte> wireName) =>
+        JobDelay.MayBeIn(wireName) && new UserEvent(0, ByteString.Copy(wireName), null, coalesce: false).IsDelayed;
+
+    /// <inheritdoc cref="SerfNode.Send"/>
+    public void Send(EventOrder order, Action<EventReceipt, EventRejection?> onCompleted, Instant now)
+    {
+        if (table.Journal is null)
+        {
+            onCompleted(default, EventRejection.OfDelay("this agent has no event store"));
+            return;
+        }
+
+        if (_postponed.Count >= Limits.StoreWaitingCountMax)
+        {
+            onCompleted(
+                default, new(EventRejectionKind.Overload, "event queue is full: too many delayed jobs are waiting"));
+            return;
+        }
+
+        _postponed.Enqueue(new Call(order, onCompleted, now + _timeout));
+        Advance(now);
+    }
+
+    /// <summary>Refuses the postponed jobs and all later ones, so that no sender waits for a stopped agent.</summary>
+    public void Close(Instant now)
+    {
+        _isClosed = true;
+        Advance(now);
+    }
+
+    public override void Advance(Instant now)
+    {
+        while (_postponed.TryPeek(out Call? call))
+        {
+            long? time = Clock.LatestTime(now);
+            if ((time is null || awaitsQueues()) && now < call.Until && !_isClosed)
+            {
+                Clock.Ask(now);
+                DueAt = now + _interval;
+                return;
+            }
+
+            Decide(_postponed.Dequeue(), time, now);
+        }
+
+        DueAt = Instant.Never;
+    }
+
+    public override void Verify() =>
+        Invariant.Holds(_postponed.Count == 0 || DueAt != Instant.Never, "a postponed job has a timer");
+
+    // Earlier releases count the lifetime from the sending, and would otherwise end the job before its time.
+    private static uint LifetimeOf(uint fromDue, TimeSpan delay) =>
+        fromDue == 0 ? 0 : (uint)Math.Min(fromDue + Math.Ceiling(delay.TotalSeconds), uint.MaxValue);
+
+    private static bool MayReturn(QueuePeer peer) => peer.IsAlive || peer.Member.IsExpected;
+
+    /// <param name="time">See <see cref="ClusterClock.LatestTime"/>.</param>
+    private void Decide(Call call, long? time, Instant now)
+    {
+        UserEvent unsent = new(0, call.Order.WireName, null, coalesce: false)
+        {
+            Origin = new EventOrigin(peers.Self.Hash, time ?? 0, PreviousTime: 0, Lifetime: 0),
+        };
+        if (RejectionOf(unsent, knowsTime: time is not null) is { } rejection)
+        {
+            call.OnCompleted(default, rejection);
+            return;
+        }
+
+        EventOrder order = call.Order with
+        {
+            SentAt = unsent.Origin.SentAt,
+            Lifetime = LifetimeOf(call.Order.Lifetime, unsent.Delay),
+        };
+        if (order.Key.IsEmpty)
+        {
+            bool hasTarget = !unsent.WholeTarget.IsEmpty;
+            events.SendDelayed(order, hasTarget, (id, error) => End(new EventReceipt(id), error), now);
+        }
+        else
+        {
+            keyed.Send(order, End, now);
+        }
+
+        void End(EventReceipt receipt, EventRejection? error)
+        {
+            if (error is null)
+            {
+                long dueAt = receipt.IsRepeat ? table.Find(receipt.Id)?.DueAt ?? 0 : unsent.DueAt;
+                receipt = receipt with { DueAt = dueAt, Warning = WarningOf(unsent) };
+            }
+
+            call.OnCompleted(receipt, error);
+        }
+    }
+
+    private EventRejection? RejectionOf(UserEvent unsent, bool knowsTime)
+    {
+        if (_isClosed)
+        {
+            return new EventRejection(EventRejectionKind.Overload, StoredDelivery.Stopping);
+        }
+
+        if (ObstacleOf(unsent) is { } obstacle)
+        {
+            return EventRejection.OfDelay(obstacle);
+        }
+
+        if (!knowsTime)
+        {
+            return new EventRejection(
+                EventRejectionKind.Overload,
+                "this node has not heard from its cluster yet: a delay needs "
+                + $"{Math.Max(Clock.Quorum, 2)} members whose clocks agree");
+        }
+
+        return unsent.Signature?.ExpiresAt <= unsent.DueAt
+            ? EventRejection.OfDelay("its signature expires before its time")
+            : null;
+    }
+
+    private string? ObstacleOf(UserEvent unsent)
+    {
+        if (marker.ForeignMember is { } foreign)
+        {
+            return JobDelay.ObstacleOf(foreign);
+        }
+
+        // Nobody knows whether an event that waits for its first handler is a job.
+        if (!JobClassifier.CanBeJob(unsent) || table.Find(unsent.Name) is not { IsUnhandled: false } queue)
+        {
+            return $"this node knows no queue {GoText.Quote(unsent.Name.ToString())}. "
+                + "Start a worker, or run 'serf queue -create'";
+        }
+
+        if (unsent.Target?.Error is { } error)
+        {
+            return error;
+        }
+
+        if (queue.HasOwnHandler && unsent.Target?.Selects(Node.Name, Node.Tags) != false)
+        {
+            return null;
+        }
+
+        List<QueuePeer> workers = peers.All.FindAll(peer => MayReturn(peer) && peer.Hello?.Find(queue.Name) is not null
+            && unsent.Target?.Selects(peer.Member.Name, peer.Member.Tags) != false);
+        if (workers.Count == 0 || workers.Exists(static peer => peer.Member.Release.RunsDelayedJobs))
+        {
+            return null;
+        }
+
+        return $"the workers of {GoText.Quote(queue.Name.ToString())} need Serf.Native 1.24, "
+            + $"and '{workers[0].Member.Name}' runs {workers[0].Member.Release}";
+    }
+
+    private string? WarningOf(UserEvent job)
+    {
+        List<string> warnings = [];
+        if (peers.All.Find(static peer => MayReturn(peer)
+            && peer.Member.Release is { IsKnown: true, RunsDelayedJobs: false }) is { Member: { } earlier })
+        {
+            warnings.Add(
+                $"'{earlier.Name}' runs {earlier.Release}, which never runs delayed jobs, "
+                + "and whose alerts may take this one for stuck");
+        }
+
+        if (registry.IsHandledByName(job.Name))
+        {
+            warnings.Add($"only one: handlers get a delayed job, so the user:{job.Name} handlers do not run for it");
+        }
+
+        if (job.Files is not null)
+        {
+            warnings.Add("its files stay only on this node until it runs");
+        }
+
+        return warnings.Count == 0 ? null : VisibleText.Of(string.Join("; ", warnings));
+    }
+
+    private sealed record Call(EventOrder Order, Action<EventReceipt, EventRejection?> OnCompleted, Instant Until);
+}
