@@ -1,4 +1,5 @@
 import functools
+import math
 import os
 import socket
 import struct
@@ -54,6 +55,13 @@ def unpack(read):
     if code <= 0xDD:
         return [unpack(read) for _ in range(length)]
     return {unpack(read): unpack(read) for _ in range(length)}
+
+
+def with_delay(queue, seconds):
+    """The name of a delayed job: that of its queue, and a target with no nodes and one reserved tag."""
+    name = queue.encode() if isinstance(queue, str) else queue
+    tag, value = b"\0wait", b"%d" % math.ceil(seconds * 1000)
+    return name + b"\0\xc1\0" + bytes([len(tag)]) + tag + bytes([len(value)]) + value
 
 
 class Serf:
@@ -133,12 +141,21 @@ class Serf:
     def takes_keys(self):
         return self.is_native and self.call("queues").get("Keys", False)
 
-    def send_job(self, queue, payload, key=None):
+    @functools.cached_property
+    def takes_delays(self):
+        return self.is_native and self.call("queues").get("Delays", False)
+
+    def send_job(self, queue, payload, key=None, delay=0):
         """Sends a job, and creates its queue. Returns its ID, and whether it is a repeat of a job with this key.
 
         With a key, it is safe to call this again on a new connection after any error.
+        With a delay, the job starts no earlier than so many seconds from now.
         """
-        body = {"Name": queue, "Payload": payload, "Job": True}
+        if not 0 <= delay <= 100 * 86400:
+            raise ValueError("a delay must be 0 to 100 days, in seconds")
+        if delay and not self.takes_delays:
+            raise RuntimeError("a delay needs an agent with Serf.Native 1.24 or later")
+        body = {"Name": with_delay(queue, delay) if delay else queue, "Payload": payload, "Job": True}
         reply = self.call("publish", body if key is None else {**body, "Key": key})
         return reply["ID"], reply.get("Repeat", False)
 

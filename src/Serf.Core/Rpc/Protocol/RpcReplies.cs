@@ -305,8 +305,16 @@ internal record struct PublishReply(string Id, string? Warning = null) : IRecord
     /// <summary>Nothing was sent, and the ID is that of the first job with the request's key.</summary>
     public bool IsRepeat { get; set; }
 
+    /// <inheritdoc cref="Cluster.EventReceipt.DueAt"/>
+    public long DueAt { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
+        if (fields.Includes(DueAt != 0))
+        {
+            DueAt = fields.Number(3, "DueAt"u8, DueAt);
+        }
+
         Id = fields.Text(0, "ID"u8, Id);
         IsRepeat = fields.Flag(2, "Repeat"u8, IsRepeat, isOptional: true);
         if (fields.Includes(Warning is not null))

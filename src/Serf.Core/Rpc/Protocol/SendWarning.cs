@@ -10,22 +10,21 @@ internal static class SendWarning
     private const string Separator = "; ";
 
     /// <param name="refusal">Why some nodes may not run the event; null if none is known.</param>
+    /// <param name="ofDelay">The warning in the receipt of a delayed job; null for none.</param>
     /// <returns>Null for no warning.</returns>
-    public static string? Of(bool isOnlyCopy, string? refusal)
+    public static string? Of(bool isOnlyCopy, string? refusal, string? ofDelay = null)
     {
-        if (!isOnlyCopy)
-        {
-            return refusal;
-        }
-
         // Earlier clients know a refusal by its end.
-        return refusal is null ? OnlyCopy : OnlyCopy + Separator + refusal;
+        return Join(Join(isOnlyCopy ? OnlyCopy : null, ofDelay), refusal);
     }
 
     public static bool TellsOfOnlyCopy(string? warning) =>
         warning?.StartsWith(OnlyCopy, StringComparison.Ordinal) == true;
 
-    /// <returns>The refusal that was passed to <see cref="Of"/>.</returns>
-    public static string? RefusalIn(string? warning) =>
+    /// <returns>The texts that were passed to <see cref="Of"/>; null for none.</returns>
+    public static string? WithoutOnlyCopy(string? warning) =>
         warning == OnlyCopy ? null : warning?.Replace(OnlyCopy + Separator, "", StringComparison.Ordinal);
+
+    private static string? Join(string? first, string? second) =>
+        first is null || second is null ? first ?? second : first + Separator + second;
 }

@@ -225,9 +225,10 @@ internal sealed partial class RpcSession
         _agent.Publish(request, (receipt, rejection) =>
         {
             _wasEventTooMany |= rejection?.Kind == EventRejectionKind.Overload;
-            string? warning = SendWarning.Of(rejection is null && _agent.HoldsOnlyCopy, refusalBySome);
+            string? warning = SendWarning.Of(rejection is null && _agent.HoldsOnlyCopy, refusalBySome, receipt.Warning);
             string id = rejection is null ? receipt.Id.ToString() : "";
-            Send(rejection?.Text, sequence, new PublishReply(id, warning) { IsRepeat = receipt.IsRepeat });
+            PublishReply reply = new(id, warning) { IsRepeat = receipt.IsRepeat, DueAt = receipt.DueAt };
+            Send(rejection?.Text, sequence, reply);
         });
     }
 

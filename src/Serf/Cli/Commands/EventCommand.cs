@@ -45,6 +45,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     private readonly HealthFlags _health = new(flags, hasCheck: false);
     private readonly SignFlag _sign = new(flags);
     private readonly KeyFlag _key = new(flags);
+    private readonly DelayFlag _delay = new(flags);
     private readonly OnlyCopyNotice _onlyCopy = new();
     private string _name = "";
     private string? _payload;
@@ -81,13 +82,14 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                                     Default: no limit; 24h with -sign; or
                                     event_store_age if serf signs by itself.
         {{KeyFlag.Help}}
+        {{DelayFlag.Help}}
         {{SignFlag.AutomaticHelp}}
         {{DryRun.Help}}
 
           Results:
           -wait=TIME                Wait up to this long for the handlers on all live
-                                    nodes; -wait alone means 5m, or no limit with
-                                    -stdin. Default: do not wait.
+                                    nodes; -wait alone means 5m after any -delay, or no
+                                    limit with -stdin. Default: do not wait.
           -follow                   Print the output of the handlers as it appears.
                                     Implies -wait. Default: false.
           -expect=NUMBER            How many nodes must succeed with -wait or -batch: a
@@ -144,6 +146,9 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
           $ serf event compress a.log
           $ serf event -- compress -v
+
+          Add a job that starts tomorrow:
+            $ serf event -delay=1d remind anna
 
           Add a job for each file, and wait for all of them:
             $ find . -name '*.log' | serf event -stdin -wait compress
@@ -220,6 +225,11 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         if (_key.IsSet)
         {
             CheckKey(context, isOneJob: !_stdin.Value && !isRetry && !isRollout);
+        }
+
+        if (_delay.IsSet)
+        {
+            CheckDelay(context, isJob: !isRetry && !isRollout);
         }
 
         using SigningKey? key =
@@ -364,6 +374,24 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         KeyFlag.RequireAgent(SharedClient(context, "Error sending event: "));
     }
 
+    private void CheckDelay(CliContext context, bool isJob)
+    {
+        if (!isJob)
+        {
+            throw Misuse("-delay is for jobs, and cannot be used with -retry, -batch or -keep.");
+        }
+
+        if (JobDelay.ErrorOf(_delay.Value) is { } error)
+        {
+            throw new CommandException("Error: " + error);
+        }
+
+        if (_delay.HasDelay)
+        {
+            DelayFlag.RequireAgent(SharedClient(context, "Error sending event: "));
+        }
+    }
+
     private void CheckStdin(CliContext context, bool isRollout)
     {
         string? conflict = _payload is not null ? "a payload"
@@ -440,6 +468,9 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         using Interrupt interrupt = new(client.Interrupt, onAnySignal: true);
         ClusterSelection.AwaitJoin(context, client, timeout, PollInterval);
         ClusterSelection selection = new(context, client, target);
+
+        // A time that the user has chosen is the whole wait.
+        timeout += _wait.Value.Length == 0 ? _delay.Value : TimeSpan.Zero;
         FollowRunsRequest follow = new(
             _retry.Value, Follow: true, isRetry, timeout.Ticks * TimeSpan.NanosecondsPerTick,
             _follow.Value ? Limits.RunOutputSizeMax : ResultPrinter.OutputSizeMax,
@@ -473,6 +504,11 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             PublishReply sent = _sign.Publish(client, Request(target) with { IsAwaited = true });
             _onlyCopy.Write(context, sent.Warning);
             _key.Record(context, sent);
+            if (_delay.HasDelay)
+            {
+                _delay.Record(context, sent);
+            }
+
             follow.Id = sent.Id;
         }
 
@@ -523,6 +559,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         {
             Pacer = new(context, client, members),
             Waiter = waiter,
+            Delay = _delay.HasDelay ? _delay : null,
         };
         using Interrupt interrupt = new(sender.Interrupt, onAnySignal: true);
         return sender.Run().Print(context, _name, IsJson(_format));
@@ -575,12 +612,22 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                 json.Key("repeat"u8).Bool(_key.IsRepeat);
             }
 
+            if (_delay.DueAt != 0)
+            {
+                json.Text("due"u8, Timestamps.Text(_delay.DueAt));
+            }
+
             return json.EndObject().ToString();
         }
 
         if (_key.IsRepeat)
         {
             return $"Event '{_name}' is a repeat of {id}";
+        }
+
+        if (_delay.DueAt != 0)
+        {
+            return $"Event '{_name}' is delayed until {Timestamps.Text(_delay.DueAt)}";
         }
 
         string merged = _coalesce.Value ? "true" : "false";
@@ -603,7 +650,15 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             PublishReply reply = _sign.Publish(client, request);
             _onlyCopy.Write(context, reply.Warning);
             _key.Record(context, reply);
-            _sign.WarnOfClock(context, reply);
+            if (_delay.HasDelay)
+            {
+                _delay.Record(context, reply);
+            }
+            else
+            {
+                _sign.WarnOfClock(context, reply);
+            }
+
             if (request.Target is { Filters.Count: > 0 } target && MemberHints.MembersOrNull(client) is { } members)
             {
                 new ClusterSelection(context, client, target).WarnOfPartialMatches(members);
@@ -642,7 +697,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         _coalesce.Value,
         (uint)Math.Min(Math.Ceiling(_expires.Value.TotalSeconds), uint.MaxValue))
     {
-        Target = target.Bytes.IsEmpty ? null : target,
+        Target = target.Bytes.IsEmpty && !_delay.HasDelay ? null : target.WithDelay(_delay.Value),
         Key = _key.Value,
     };
 }

@@ -4,6 +4,7 @@ using System.IO;
 using System.Threading;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
+using Serf.Cli.Queues;
 using Serf.Cli.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -57,6 +58,9 @@ internal sealed class LineSender(
 
     /// <summary>Receives each confirmed line; null if nobody waits for the jobs.</summary>
     public JobWaiter? Waiter { get; init; }
+
+    /// <summary>Null unless the jobs are delayed.</summary>
+    public DelayFlag? Delay { get; init; }
 
     /// <summary>Stops sending, and closes the connection if the replies do not come. For another thread.</summary>
     public void Interrupt()
@@ -221,8 +225,7 @@ internal sealed class LineSender(
                 if (WantsId || template.Target is not null)
                 {
                     PublishReply sent = RpcClient.Read<PublishReply>(reply);
-                    _onlyCopy.Write(context, sent.Warning);
-                    sign.WarnOfClock(context, sent);
+                    Warn(sent);
                     Waiter?.Add(line.Number, sent.Id);
                 }
 
@@ -246,6 +249,19 @@ internal sealed class LineSender(
             default:
                 _report.Error ??= $"{LineReport.Name(line.Number)} was refused: {UnsignedHint.AddTo(reply.Error)}";
                 break;
+        }
+    }
+
+    private void Warn(PublishReply sent)
+    {
+        _onlyCopy.Write(context, sent.Warning);
+        if (Delay is null)
+        {
+            sign.WarnOfClock(context, sent);
+        }
+        else
+        {
+            Delay.Record(context, sent);
         }
     }
 

@@ -28,7 +28,7 @@ internal sealed class KeyFlag(FlagSet flags)
     /// <summary>An earlier agent would skip the key, and send each repeat.</summary>
     public static void RequireAgent(RpcClient client)
     {
-        if (!TakesKeys(client))
+        if (!QueueFeatures.Of(client).TakesKeys)
         {
             throw new RpcClientException("-key needs an agent of Serf.Native 1.24 or later");
         }
@@ -41,18 +41,6 @@ internal sealed class KeyFlag(FlagSet flags)
         if (IsRepeat)
         {
             context.Error.Write($"Not sent again: this is a repeat of job {VisibleText.Of(reply.Id)}\n");
-        }
-    }
-
-    private static bool TakesKeys(RpcClient client)
-    {
-        try
-        {
-            return client.Queues().TakesKeys;
-        }
-        catch (RpcClientException exception) when (exception.Message == RpcNames.UnsupportedCommand)
-        {
-            return false;
         }
     }
 }

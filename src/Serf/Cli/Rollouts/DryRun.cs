@@ -43,12 +43,20 @@ internal sealed class DryRun(CliContext context, bool isJson, EventRequest reque
 
     private string Payload => ByteText.FromBytes(request.Payload);
 
+    private TimeSpan Delay => request.Target?.Delay ?? TimeSpan.Zero;
+
     /// <param name="rollout">Null if all nodes would get it at once.</param>
     /// <returns>The exit code.</returns>
     /// <exception cref="CommandException">The real command would be refused.</exception>
     public int Print(ClusterSelection selection, Rollout? rollout)
     {
         selection.Check(selection.All());
+        if (Delay > TimeSpan.Zero && IsJob?.Invoke() != true)
+        {
+            throw new CommandException(
+                VisibleText.Of($"Error: -delay is for jobs, and there is no queue named '{request.Name}'"));
+        }
+
         List<List<RpcMember>> batches = rollout?.Preview() ?? [Everywhere(selection)];
         string StatusOf(RpcMember member) =>
             ClusterSelection.IsAlive(member) && !selection.MayHaveHandler(member) ? "no handler" : member.Condition;
@@ -89,6 +97,11 @@ internal sealed class DryRun(CliContext context, bool isJson, EventRequest reque
             lines.Add($"Payload: {Payload}");
         }
 
+        if (Delay > TimeSpan.Zero)
+        {
+            lines.Add($"Delay: {GoDuration.ToText(Delay)}");
+        }
+
         Files?.Files.ForEach(file => lines.Add($"File: {file.Name} ({FileManifest.SizeText(file.Size)})"));
         if (Health is { } health)
         {
@@ -123,6 +136,11 @@ internal sealed class DryRun(CliContext context, bool isJson, EventRequest reque
         else
         {
             json.Text("event"u8, request.Name.Span).Text("payload"u8, request.Payload);
+        }
+
+        if (Delay > TimeSpan.Zero)
+        {
+            json.Text("delay"u8, GoDuration.ToText(Delay));
         }
 
         if (Health is { } health)

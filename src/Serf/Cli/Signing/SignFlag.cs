@@ -147,7 +147,7 @@ internal sealed class SignFlag(FlagSet flags)
     /// <summary>Passes on, once, what only the agent can know. <see cref="WarnOfRefusals"/> says the rest.</summary>
     public void WarnOfClock(CliContext context, PublishReply reply)
     {
-        string? refusal = SendWarning.RefusalIn(reply.Warning);
+        string? refusal = SendWarning.WithoutOnlyCopy(reply.Warning);
         if (!_hasWarnedOfClock && refusal?.EndsWith(WrongClock.Advice, StringComparison.Ordinal) == true)
         {
             _hasWarnedOfClock = true;
@@ -288,6 +288,21 @@ internal sealed class SignFlag(FlagSet flags)
         + "sudo passes these on only with --preserve-env");
 
     private TimeSpan LimitOf(EventRequest request)
+    {
+        TimeSpan limit = LimitWithoutDelay(request);
+        if (_key is null || request.Target is not { } target || target.Delay == TimeSpan.Zero)
+        {
+            return limit;
+        }
+
+        limit = SignatureLimit.WithDelay(limit, target.Delay);
+        return limit <= Signature.LimitMax
+            ? limit
+            : throw new CommandException(
+                "With -sign, -delay and -expires must add up to at most 194d.", isUsage: true);
+    }
+
+    private TimeSpan LimitWithoutDelay(EventRequest request)
     {
         if (request.Lifetime == 0)
         {

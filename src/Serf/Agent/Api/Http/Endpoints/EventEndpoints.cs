@@ -120,6 +120,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         long? tail = null;
         bool coalesce = true;
         TimeSpan expires = TimeSpan.Zero;
+        TimeSpan delay = TimeSpan.Zero;
         TimeSpan wait = TimeSpan.Zero;
         List<ByteString> nodes = parameters.TakeAll("node");
         HttpError? unreadable = TakeSignature(parameters, out Signature? signature);
@@ -127,6 +128,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             ?? unreadable
             ?? parameters.Take("coalesce", ref coalesce)
             ?? parameters.Take("expires", ref expires)
+            ?? TakeDelay(parameters, out delay)
             ?? parameters.Take("wait", ref wait)
             ?? TakeCounts(parameters, out counts)
             ?? TakeOutput(parameters, out tail)
@@ -134,6 +136,11 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             ?? (counts is null || wait != TimeSpan.Zero ? null : new HttpError(400, "counts needs wait"))
             ?? (tail is null || wait != TimeSpan.Zero ? null : new HttpError(400, "output needs wait"));
         EventTarget? target = error is null && nodes.Count + tags.Count > 0 ? new(nodes, tags) : null;
+        if (error is null && delay > TimeSpan.Zero)
+        {
+            target = (target ?? EventTarget.Of([], [])).WithDelay(delay);
+        }
+
         ByteString name = signature?.AddTo(request.Name) ?? request.Name;
         error ??= EventKinds.RefusalOf(target?.AddTo(name) ?? name);
 
@@ -163,7 +170,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         key.Publish(agent, order, (receipt, rejected) =>
         {
             string? refusal = wait == TimeSpan.Zero ? agent.RefusalBySome(order) : null;
-            string sent = ReceiptOf(receipt, key, SendWarning.Of(agent.HoldsOnlyCopy, refusal));
+            string sent = ReceiptOf(receipt, key, SendWarning.Of(agent.HoldsOnlyCopy, refusal, receipt.Warning));
             if (rejected is not null)
             {
                 request.Session.Reject(HttpError.Of(rejected));
@@ -241,12 +248,34 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             json.Key("repeat"u8).Bool(receipt.IsRepeat);
         }
 
+        if (receipt.DueAt != 0)
+        {
+            json.Text("due"u8, Timestamps.Text(receipt.DueAt));
+        }
+
         if (key.AddWarningTo(otherWarning) is { } warning)
         {
             json.Text("warning"u8, warning);
         }
 
         return json.EndObject() + "\n";
+    }
+
+    // An empty value is an error: a variable that is not set must not make the job run at once.
+    private static HttpError? TakeDelay(HttpParameters parameters, out TimeSpan delay)
+    {
+        delay = TimeSpan.Zero;
+        if (!parameters.Has("delay"))
+        {
+            return null;
+        }
+
+        if (!GoDuration.TryParse(parameters.Take("delay").ToString(), out delay, out _))
+        {
+            return new HttpError(400, "delay must be a time such as 30s or 3d");
+        }
+
+        return JobDelay.ErrorOf(delay) is { } reason ? new HttpError(400, reason) : null;
     }
 
     /// <param name="expectation">Null if the client wants no summary.</param>
