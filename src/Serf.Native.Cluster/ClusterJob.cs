@@ -66,6 +66,11 @@ public sealed class SendJobOptions
     /// sent again. Null for none. A job with a key carries no trace.
     /// </summary>
     public string? Key { get; set; }
+
+    /// <summary>
+    /// The job starts no earlier than this long after the call: at most 100 days. Zero for no delay.
+    /// </summary>
+    public TimeSpan Delay { get; set; }
 }
 
 /// <summary>The answer to a job that the agent has accepted.</summary>
@@ -77,6 +82,12 @@ public sealed class JobReceipt(string id)
 
     /// <summary>The agent already had a job with this <see cref="SendJobOptions.Key"/>, and has sent nothing.</summary>
     public bool IsRepeat { get; init; }
+
+    /// <summary>
+    /// When the job may start, by the cluster's clocks. Null without a <see cref="SendJobOptions.Delay"/>, and for a
+    /// repeat of a job that has ended.
+    /// </summary>
+    public DateTimeOffset? DueAt { get; init; }
 }
 
 /// <summary>How a job has ended.</summary>

@@ -128,10 +128,13 @@ public interface ISerfCluster : IAsyncDisposable, IDisposable
     /// Sends a job with options. With a <see cref="SendJobOptions.Key"/>, the call also repeats a request whose answer
     /// was lost with the agent, and you may repeat the call after any failure.
     /// </summary>
-    /// <exception cref="ArgumentException">The key is empty, or the job has more than about 9,100 bytes.</exception>
+    /// <exception cref="ArgumentException">
+    /// The key is empty, the delay is negative or above 100 days, or the job has more than about 9,100 bytes.
+    /// </exception>
     /// <exception cref="ClusterException">
     /// As without options. <see cref="ClusterError.Unsupported"/> also if the key cannot be used: it needs an agent of
-    /// release 1.24 with an event store, and a client without a signing key.
+    /// release 1.24 with an event store, and a client without a signing key. A delay needs such an agent too, and a
+    /// worker of that release if the queue has any.
     /// </exception>
     [OverloadResolutionPriority(-1)]
     ValueTask<JobReceipt> SendJobAsync(
@@ -147,7 +150,7 @@ public interface ISerfCluster : IAsyncDisposable, IDisposable
     ValueTask<JobResult> WaitForJobAsync(string id, CancellationToken cancel = default) => throw NoJobs();
 
     /// <summary>
-    /// Ends a waiting, running or failed job on all nodes. The token of a handler that runs it is canceled.
+    /// Ends a delayed, waiting, running or failed job on all nodes. The token of a handler that runs it is canceled.
     /// </summary>
     /// <returns>False if the job has ended already.</returns>
     /// <exception cref="ClusterException">

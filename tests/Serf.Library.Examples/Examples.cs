@@ -85,6 +85,22 @@ internal static class Examples
         await test.AdvanceAsync(TimeSpan.FromSeconds(30));
         Debug.Assert(a.Members["b"].State == MemberState.Failed);
     }
+
+    public static async Task TestDelayAsync(TestCluster test)
+    {
+        ISerfCluster app = await test.AddAsync("app");
+        List<string> reminded = [];
+        await app.HandleJobsAsync("remind", (job, _) =>
+        {
+            reminded.Add(job.Text);
+            return ValueTask.CompletedTask;
+        });
+        await app.SendJobAsync("remind", "anna", new SendJobOptions { Delay = TimeSpan.FromDays(1) });
+        await test.AdvanceAsync(TimeSpan.FromHours(23));
+        Debug.Assert(reminded is []);
+        await test.AdvanceAsync(TimeSpan.FromHours(2));
+        Debug.Assert(reminded is ["anna"]);
+    }
 }
 
 sealed class ConfigHandler : IClusterEventHandler

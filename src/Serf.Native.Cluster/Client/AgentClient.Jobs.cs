@@ -45,7 +45,7 @@ internal sealed partial class AgentClient : IJobBackend
         OutgoingEvent job = outgoing.Event;
         long start = Stopwatch.GetTimestamp();
         ByteString trace = ByteString.FromText(JobActivities.CurrentTrace);
-        EventRequest request = new(_signer.SignJob(job, trace).Name, job.Payload, Coalesce: false)
+        EventRequest request = new(_signer.SignJob(job, trace, outgoing.Delay).Name, job.Payload, Coalesce: false)
         {
             IsJob = true,
             IsChecked = true,
@@ -59,7 +59,11 @@ internal sealed partial class AgentClient : IJobBackend
             : AgentConnection.Read<PublishReply>(AgentErrors.Check(reply).Body);
         _refusals!.Record(job.Name, sent);
         await _workerCheck!.OnJobSentAsync(job.Name, connection!, cancel).ConfigureAwait(false);
-        return new JobReceipt(sent.Id) { IsRepeat = sent.IsRepeat };
+        return new JobReceipt(sent.Id)
+        {
+            IsRepeat = sent.IsRepeat,
+            DueAt = sent.DueAt == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(sent.DueAt),
+        };
 
         async Task<RpcResponse> PublishAsync()
         {
@@ -95,6 +99,11 @@ internal sealed partial class AgentClient : IJobBackend
             if (!request.Key.IsEmpty && !queues.TakesKeys)
             {
                 throw new ClusterException(ClusterError.Unsupported, "A job's key needs an agent of release 1.24.");
+            }
+
+            if (outgoing.Delay > TimeSpan.Zero && !queues.TakesDelays)
+            {
+                throw new ClusterException(ClusterError.Unsupported, "A job's delay needs an agent of release 1.24.");
             }
 
             return queues.Declares

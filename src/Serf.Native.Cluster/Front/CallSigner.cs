@@ -60,21 +60,25 @@ internal sealed class CallSigner
     /// the same signature for equal jobs in the same microsecond, and nodes would refuse one as a replay.
     /// </summary>
     /// <param name="trace">Empty for none.</param>
-    public OutgoingEvent SignJob(OutgoingEvent job, ByteString trace)
+    /// <param name="delay">Zero for none. It becomes part of the name, also without a key.</param>
+    public OutgoingEvent SignJob(OutgoingEvent job, ByteString trace, TimeSpan delay = default)
     {
+        ByteString name = delay == TimeSpan.Zero ? job.Name : EventTarget.Of([], []).WithDelay(delay).AddTo(job.Name);
         if (_key is null)
         {
-            return job;
+            return job with { Name = name };
         }
 
-        ByteString marked = _mark.AddTo(job.Name.Span);
+        // The lifetime counts from the job's time.
+        TimeSpan limit = _lifetime + delay < Signature.LimitMax ? _lifetime + delay : Signature.LimitMax;
+        ByteString marked = _mark.AddTo(name.Span);
         if (TraceMark.IsTrace(trace.Span) && job.Name.Length + job.Payload.Length <= TracedJobSizeMax)
         {
             marked = TraceMark.AddTo(marked.Span, trace.Span);
         }
 
         ByteString marks = ByteString.Copy(marked.Span[job.Name.Length..]);
-        Signature signature = Sign(new(SignedKind.Event, job.Name, marks, job.Payload), _lifetime)!;
+        Signature signature = Sign(new(SignedKind.Event, job.Name, marks, job.Payload), limit)!;
         return job with { Name = new([.. signature.AddTo(job.Name).Span, .. marks.Span]) };
     }
 

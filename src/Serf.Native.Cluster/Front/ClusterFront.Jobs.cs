@@ -25,9 +25,14 @@ internal sealed partial class ClusterFront
             throw new ArgumentException("The key must not be empty.", nameof(options));
         }
 
+        if (JobDelay.ErrorOf(options.Delay) is { } error)
+        {
+            throw new ArgumentOutOfRangeException(nameof(options), options.Delay, $"The job was not sent: {error}.");
+        }
+
         JobReceipt? receipt = null;
-        OutgoingJob outgoing =
-            new(CallArguments.Event(queue, payload, options: null), ByteString.FromText(options.Key ?? ""));
+        OutgoingJob outgoing = new(
+            CallArguments.Event(queue, payload, options: null), ByteString.FromText(options.Key ?? ""), options.Delay);
         using Activity? activity = JobActivities.StartSend(queue);
         try
         {

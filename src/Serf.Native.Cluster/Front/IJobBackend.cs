@@ -30,7 +30,8 @@ internal interface IJobBackend
 
 /// <summary>A job with its checked <see cref="SendJobOptions"/>.</summary>
 /// <param name="Key">Empty for none.</param>
-internal sealed record OutgoingJob(OutgoingEvent Event, ByteString Key);
+/// <param name="Delay">Zero for none.</param>
+internal sealed record OutgoingJob(OutgoingEvent Event, ByteString Key, TimeSpan Delay);
 
 /// <summary>A handler for jobs. Its disposal is a stop without a limit.</summary>
 internal interface IJobWorker : IAsyncDisposable
