@@ -72,7 +72,7 @@ internal static class QueueAlarms
 
         return new Alarm(Alarm.QueueWaiting, name, text + ", no worker", reason, [])
         {
-            Remedy = Remedies.OfQueueWithoutWorker(name),
+            Remedy = Remedies.OfQueueWithoutWorker(name, hasDelayed: queue.Summary.DelayedCount > 0),
         };
     }
 

@@ -57,8 +57,10 @@ internal static class Remedies
             + $"If only that job is bad: serf queue -cancel={last.Id}";
     }
 
-    public static string OfQueueWithoutWorker(string queue) =>
-        $"Start a worker. To discard the jobs instead: serf queue -clear {Word(queue, "NAME")}";
+    /// <param name="hasDelayed">The alarm is not about those jobs, so its remedy must spare them.</param>
+    public static string OfQueueWithoutWorker(string queue, bool hasDelayed) =>
+        "Start a worker. To discard the jobs instead: serf queue -clear "
+        + $"{(hasDelayed ? "-state=waiting " : "")}{Word(queue, "NAME")}";
 
     /// <summary>For a rollout that is not kept. Only another run replaces the records of its nodes.</summary>
     public static string OfFailedBatch(ByteString key, List<string> nodes)

@@ -75,6 +75,9 @@ internal sealed record HistoryEntry(
     /// <inheritdoc cref="UserEvent.WholeTarget"/>
     public ByteString WholeTarget { get; init; }
 
+    /// <inheritdoc cref="UserEvent.DueAt"/>
+    public long DueAt { get; init; }
+
     /// <summary>The nodes that an event is for; empty for all.</summary>
     public string Target { get; init; } = "";
 
@@ -146,6 +149,7 @@ internal sealed record HistoryEntry(
         Rollout = userEvent.Rollout,
         Target = userEvent.Target?.ToString() ?? "",
         WholeTarget = userEvent.WholeTarget,
+        DueAt = userEvent.DueAt,
         SenderName = userEvent.Sender.ToString(),
         Unchecked = userEvent.Signature is null ? null : userEvent,
     };

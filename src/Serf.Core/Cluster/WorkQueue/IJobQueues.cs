@@ -188,7 +188,7 @@ internal sealed record JobInfo(
     public bool IsDelayed { get; init; }
 
     /// <inheritdoc cref="UserEvent.DueAt"/>
-    public long DueAt => Event.DueAt;
+    public long DueAt { get; init; } = Event.DueAt;
 
     /// <summary>The runs that have begun.</summary>
     public int AttemptCount => State.RunCount + (State.Phase == JobPhase.Running ? 1 : 0);

@@ -52,7 +52,14 @@ internal record struct RetryJobsRequest(IReadOnlyList<NamedJob> Jobs) : IRecord
 /// <summary>Body of <c>create-queue</c>, <c>clear-queue</c> and <c>delete-queue</c>.</summary>
 internal record struct QueueRequest(ByteString Name) : IRecord
 {
-    void IRecord.Visit<TFields>(ref TFields fields) => Name = fields.Text(0, "Name"u8, Name);
+    /// <summary>Restricts <c>clear-queue</c> to the waiting or the delayed jobs; null or empty for both.</summary>
+    public string? State { get; set; }
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Name = fields.Text(0, "Name"u8, Name);
+        State = fields.Includes(State is { Length: > 0 }) ? fields.Text(1, "State"u8, State) : null;
+    }
 }
 
 /// <summary>Reply to the commands that change queues or jobs.</summary>
@@ -70,12 +77,21 @@ internal record struct QueueChange(int Count, string Running = "", string Unconf
     /// <summary>The failed jobs that <c>clear-queue</c> has left alone.</summary>
     public int KeptFailedCount { get; set; }
 
+    /// <summary>The delayed jobs that <c>clear-queue</c> has left alone.</summary>
+    public int KeptDelayedCount { get; set; }
+
+    /// <summary>The part of <see cref="Count"/> that was delayed, if a queue was cleared or deleted.</summary>
+    public int DelayedCount { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Count = fields.Number(0, "Count"u8, Count);
+        DelayedCount = fields.Includes(DelayedCount != 0) ? fields.Number(6, "Delayed"u8, DelayedCount) : 0;
         FailedMembers = fields.Includes(FailedMembers is { Count: > 0 })
             ? fields.Texts(3, "FailedMembers"u8, FailedMembers!)
             : null;
+        KeptDelayedCount =
+            fields.Includes(KeptDelayedCount != 0) ? fields.Number(7, "KeptDelayed"u8, KeptDelayedCount) : 0;
         KeptFailedCount = fields.Includes(KeptFailedCount != 0) ? fields.Number(5, "KeptFailed"u8, KeptFailedCount) : 0;
         KeptRunningCount =
             fields.Includes(KeptRunningCount != 0) ? fields.Number(4, "KeptRunning"u8, KeptRunningCount) : 0;
@@ -137,10 +153,14 @@ internal record struct RpcQueue(QueueSummary Summary) : IRecord
         List<RpcWorker> workers = queue.Workers.ConvertAll(static worker => new RpcWorker(worker));
         Summary = queue with
         {
+            DelayedCount = fields.Includes(queue.DelayedCount != 0)
+                ? fields.Number(13, "Delayed"u8, queue.DelayedCount)
+                : 0,
             FailedCount = fields.Number(4, "Failed"u8, queue.FailedCount),
             IsQueue = fields.Flag(1, "IsQueue"u8, queue.IsQueue),
             SucceededInLastMinute = fields.Number(7, "LastMinute"u8, queue.SucceededInLastMinute),
             Name = fields.Text(0, "Name"u8, queue.Name),
+            NextDueAt = fields.Includes(queue.NextDueAt != 0) ? fields.Number(14, "NextDueAt"u8, queue.NextDueAt) : 0,
             OldestAt = fields.Number(5, "OldestAt"u8, queue.OldestAt),
             OverflowCount = fields.Number(9, "Overflow"u8, queue.OverflowCount),
             RetryingCount = fields.Includes(queue.RetryingCount != 0)
@@ -208,18 +228,33 @@ internal record struct RpcJob(
     int AttemptCount = 0, ByteString Reason = default, byte[]? Payload = null, long KeptUntil = 0,
     string? WaitsFor = null) : IRecord
 {
+    /// <summary>The state of the waiting jobs whose time has not come, in lists and wherever users see it.</summary>
+    public const string Delayed = "delayed";
+
+    /// <inheritdoc cref="JobInfo.DueAt"/>
+    public long DueAt { get; set; }
+
+    /// <summary>By its ID, such a job is <c>waiting</c>: earlier clients take a new state for an end.</summary>
+    public bool IsDelayed { get; set; }
+
+    public readonly string ShownState => IsDelayed ? Delayed : State;
+
     private readonly EventId ParsedId => EventId.TryParse(Id, out EventId id) ? id : default;
 
     public static RpcJob Of(JobInfo job) => new(
         job.Id.ToString(), job.Phase.Label(), job.Node, job.State.At, job.Event.Name, job.SentAt,
-        job.AttemptCount, job.State.Reason, job.Event.Payload, job.KeptUntil, job.WaitsFor);
+        job.AttemptCount, job.State.Reason, job.Event.Payload, job.KeptUntil, job.WaitsFor)
+    {
+        DueAt = job.DueAt,
+        IsDelayed = job.IsDelayed,
+    };
 
     public static RpcJob Of(JobEnd end) => new(end.Id.ToString(), end.State, end.Node, end.At);
 
     /// <returns>Null if the word names no state of an open or failed job.</returns>
     public static JobPhase? PhaseOf(string state) => state switch
     {
-        "waiting" => JobPhase.Waiting,
+        "waiting" or Delayed => JobPhase.Waiting,
         "running" => JobPhase.Running,
         "failed" => JobPhase.Failed,
         _ => null,
@@ -234,6 +269,8 @@ internal record struct RpcJob(
         Node,
         JobState.New with { At = Since, Reason = Reason, RunCount = ushort.CreateSaturating(AttemptCount) })
     {
+        DueAt = DueAt,
+        IsDelayed = IsDelayed,
         KeptUntil = KeptUntil,
         WaitsFor = WaitsFor ?? "",
     };
@@ -243,6 +280,8 @@ internal record struct RpcJob(
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         AttemptCount = fields.Number(6, "Attempts"u8, AttemptCount);
+        IsDelayed = fields.Flag(11, "Delayed"u8, IsDelayed, isOptional: true);
+        DueAt = fields.Includes(DueAt != 0) ? fields.Number(12, "DueAt"u8, DueAt) : 0;
         Id = fields.Text(0, "ID"u8, Id);
         KeptUntil = fields.Includes(KeptUntil != 0) ? fields.Number(9, "KeptUntil"u8, KeptUntil) : 0;
         Name = fields.Text(4, "Name"u8, Name);

@@ -619,6 +619,7 @@ internal record struct HistoryRecord(HistoryEntry Entry) : IRecord
             At = fields.Number(0, "At"u8, entry.At),
             Command = fields.Text(7, "Command"u8, entry.Command),
             Detail = fields.Text(6, "Detail"u8, entry.Detail),
+            DueAt = fields.Includes(entry.DueAt != 0) ? fields.Number(26, "DueAt"u8, entry.DueAt) : 0,
             Duration = fields.Duration(8, "Duration"u8, entry.Duration),
             Id = IdOf(fields.Text(3, "ID"u8, entry.Id == default ? "" : entry.Id.ToString())),
             IsCommand = fields.Flag(14, "IsCommand"u8, entry.IsCommand && isSent, isOptional: true),

@@ -19,6 +19,9 @@ internal sealed class BacklogCancellation(IClientAgent agent, List<EventId> ids,
 
     public int CancelledCount { get; private set; }
 
+    /// <summary>The part of <see cref="CancelledCount"/> that was delayed.</summary>
+    public int DelayedCount { get; private set; }
+
     /// <summary>Null, or why the remaining jobs were not cancelled.</summary>
     public string? Error { get; private set; }
 
@@ -61,6 +64,7 @@ internal sealed class BacklogCancellation(IClientAgent agent, List<EventId> ids,
         if (Error is null)
         {
             CancelledCount++;
+            DelayedCount += job.IsDelayed ? 1 : 0;
             counts.AddJob(job.Event.Name);
         }
         else if (CancelledCount > 0)

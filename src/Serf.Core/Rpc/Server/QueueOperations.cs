@@ -46,6 +46,12 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
         return invalid ?? (job is null && end is null ? Refuse($"there is no job {id}", isKnown: false) : null);
     }
 
+    /// <summary>Lists delayed jobs by their time, and otherwise the oldest first.</summary>
+    /// <param name="state">One that <see cref="RpcJob.PhaseOf"/> knows, or empty for all.</param>
+    public List<JobInfo> ListJobs(ByteString name, string state, int countMax) => Jobs.WithWaits(
+        state == RpcJob.Delayed ? Jobs.ListDelayed(name, countMax) : Jobs.List(name, RpcJob.PhaseOf(state), countMax),
+        agent.Clock);
+
     /// <summary>Retries each job that can be retried. The result has the first refusal.</summary>
     public void Retry(IReadOnlyList<NamedJob> requests, Action<QueueResult> onCompleted)
     {
@@ -137,8 +143,9 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
         }
 
         QueueSummary? queue = Jobs.Summarize(name, agent.Clock);
+        int delayedCount = queue?.DelayedCount ?? 0;
         int count = queue is null ? 0 : int.CreateSaturating(
-            (long)queue.WaitingCount + queue.RunningCount + queue.FailedCount + queue.OverflowCount);
+            (long)queue.WaitingCount + delayedCount + queue.RunningCount + queue.FailedCount + queue.OverflowCount);
         HashSet<string> nodes = [];
         List<string> running = Jobs.List(name, JobPhase.Running, Limits.RpcJobCountMax)
             .ConvertAll(static job => job.Node)
@@ -150,20 +157,35 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
         }
 
         Audit(RpcCommands.DeleteQueue, name.ToString(), count > 0 ? $"jobs cancelled: {count}, " : "");
-        Conclude(new(null, new(count, string.Join(", ", running))), onCompleted, cancelsJobs: true);
+        QueueChange change = new(count, string.Join(", ", running)) { DelayedCount = delayedCount };
+        Conclude(new(null, change), onCompleted, cancelsJobs: true);
     }
 
-    /// <summary>Cancels the jobs that wait in a queue now. Its workers, and running and failed jobs, stay.</summary>
-    public void Clear(ByteString name, Action<QueueResult> onCompleted)
+    /// <returns>Null if <see cref="Clear"/> takes this state.</returns>
+    public static string? ErrorOfClearing(string state) =>
+        state.Length == 0 || RpcJob.PhaseOf(state) == JobPhase.Waiting ? null : "state must be waiting or delayed";
+
+    /// <summary>Cancels the waiting and delayed jobs of a queue. Its workers, and all other jobs, stay.</summary>
+    /// <param name="state">Only the jobs in this one of the two states; empty for both.</param>
+    public void Clear(ByteString name, string state, Action<QueueResult> onCompleted)
     {
+        if (ErrorOfClearing(state) is { } mistake)
+        {
+            onCompleted(new(new(RefusalKind.Conflict, mistake), new(0)));
+            return;
+        }
+
         if (CheckClear(name, JobPhase.Waiting) is { } refusal)
         {
             onCompleted(new(refusal, new(0)));
             return;
         }
 
-        CancelWaiting(
-            [name], new EventCounts(), result => ConcludeClear(RpcCommands.ClearQueue, name, result, onCompleted));
+        List<EventId> waiting = state == RpcJob.Delayed ? [] : Jobs.ListWaiting(name);
+        List<EventId> delayed = state == JobPhase.Waiting.Label() ? [] : Jobs.ListDelayedIds(name);
+        CancelAll(
+            new BacklogCancellation(agent, [.. waiting, .. delayed], JobPhase.Waiting, new EventCounts()),
+            result => ConcludeClear(RpcCommands.ClearQueue, name, result, onCompleted));
     }
 
     /// <summary>Cancels the jobs of a queue that have failed by now. All others stay.</summary>
@@ -224,7 +246,8 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
         });
 
     /// <summary>Whether a list lacks events without a handler, of which an agent lists only the newest.</summary>
-    public bool HasUnlisted(ByteString name, JobPhase? phase, int listedCount) => phase is null or JobPhase.Waiting
+    public bool HasUnlisted(ByteString name, string state, int listedCount) =>
+        (string.IsNullOrEmpty(state) || state == JobPhase.Waiting.Label())
         && Jobs.Summarize(name, agent.Clock) is { IsQueue: false } queue && queue.WaitingCount > listedCount;
 
     private Refusal? CheckClear(ByteString name, JobPhase phase)
@@ -267,6 +290,7 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
         {
             KeptRunningCount = queue?.RunningCount ?? 0,
             KeptFailedCount = queue?.FailedCount ?? 0,
+            KeptDelayedCount = queue?.DelayedCount ?? 0,
         };
         Conclude(result with { Change = change }, onCompleted, cancelsJobs: true);
     }
@@ -281,7 +305,8 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
     private void CancelAll(BacklogCancellation backlog, Action<QueueResult> onCancelled)
     {
         backlog.Run(() => onCancelled(new(
-            Refuse(backlog.Error, isKnown: true), new(backlog.CancelledCount, Unconfirmed: backlog.Missing ?? ""))));
+            Refuse(backlog.Error, isKnown: true),
+            new(backlog.CancelledCount, Unconfirmed: backlog.Missing ?? "") { DelayedCount = backlog.DelayedCount })));
     }
 
     private void WarnOfNoWorker(ByteString name)

@@ -112,7 +112,7 @@ internal sealed partial class RpcSession
         },
         {
             RpcCommands.ClearQueue,
-            static (session, request) => session.Queues.Clear(request.Name, session.BeginChange())
+            static (session, request) => session.Queues.Clear(request.Name, request.State ?? "", session.BeginChange())
         },
         {
             RpcCommands.ClearFailedJobs,

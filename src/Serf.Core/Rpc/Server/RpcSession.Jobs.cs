@@ -37,25 +37,25 @@ internal sealed partial class RpcSession
             return;
         }
 
-        JobPhase? phase = RpcJob.PhaseOf(request.State);
-        if (phase is null && request.State is { Length: > 0 })
+        if (RpcJob.PhaseOf(request.State) is null && request.State is { Length: > 0 })
         {
             Reject($"invalid job state: '{request.State}'");
             return;
         }
 
         int limit = request.Limit is > 0 and < Limits.RpcJobCountMax ? request.Limit : Limits.RpcJobCountMax;
-        List<JobInfo> found = _agent.Jobs.WithWaits(_agent.Jobs.List(request.Name, phase, limit + 1), _now);
+        List<JobInfo> found = Queues.ListJobs(request.Name, request.State, limit + 1);
         List<RpcJob> jobs = [];
         for (int size = 0; jobs.Count < Math.Min(found.Count, limit) && size < JobsSizeMax;)
         {
             RpcJob job = RpcJob.Of(found[jobs.Count]);
+            job.State = job.ShownState;
             job.Payload = request.IsBrief ? null : job.Payload;
             size += job.Name.Length + (job.Payload?.Length ?? 0);
             jobs.Add(job);
         }
 
-        bool hasMore = found.Count > jobs.Count || Queues.HasUnlisted(request.Name, phase, jobs.Count);
+        bool hasMore = found.Count > jobs.Count || Queues.HasUnlisted(request.Name, request.State, jobs.Count);
         Reply("", new JobList(jobs, hasMore, Queues.NotReadyReason));
     }
 

@@ -32,10 +32,20 @@ internal static class QueueJson
     }
 
     /// <summary>Adds what the clearing of a queue has cancelled and kept to an open object.</summary>
-    public static JsonWriter Cleared(JsonWriter json, QueueChange change) => json
-        .Number("jobs"u8, change.Count)
-        .Number("kept_running"u8, change.KeptRunningCount)
-        .Number("kept_failed"u8, change.KeptFailedCount);
+    public static JsonWriter Cleared(JsonWriter json, QueueChange change)
+    {
+        Changed(json, change)
+            .Number("kept_running"u8, change.KeptRunningCount)
+            .Number("kept_failed"u8, change.KeptFailedCount);
+        return change.KeptDelayedCount > 0 ? json.Number("kept_delayed"u8, change.KeptDelayedCount) : json;
+    }
+
+    /// <summary>Adds the number of the changed jobs to an open object.</summary>
+    public static JsonWriter Changed(JsonWriter json, QueueChange change)
+    {
+        json.Number("jobs"u8, change.Count);
+        return change.DelayedCount > 0 ? json.Number("delayed"u8, change.DelayedCount) : json;
+    }
 
     /// <summary>Adds what a handler has skipped to an open object.</summary>
     public static JsonWriter Skipped(JsonWriter json, long count, IReadOnlyList<SkippedName> names)
@@ -83,6 +93,11 @@ internal static class QueueJson
         }
 
         json.EndArray();
+        if (queue.DelayedCount > 0)
+        {
+            json.Number("delayed"u8, queue.DelayedCount).Text("next_due"u8, TimeText(queue.NextDueAt));
+        }
+
         if (queue.RetryingCount > 0)
         {
             json.Number("retrying"u8, queue.RetryingCount);
@@ -93,7 +108,7 @@ internal static class QueueJson
         return json.EndObject();
     }
 
-    /// <summary>Adds the object of a waiting, running or failed job.</summary>
+    /// <summary>Adds the object of a job that has not ended.</summary>
     /// <param name="retryRefusal">Why an unsigned retry would be refused; null to say nothing about that.</param>
     public static JsonWriter Job(JsonWriter json, JobInfo job, string? retryRefusal = null)
     {
@@ -101,12 +116,13 @@ internal static class QueueJson
         json.BeginObject()
             .Text("id"u8, job.Id.ToString())
             .Text("queue"u8, job.Event.Name.Span)
-            .Text("state"u8, job.Phase.Label())
+            .Text("state"u8, job.IsDelayed ? RpcJob.Delayed : job.Phase.Label())
             .Number("attempts"u8, job.AttemptCount)
             .Text("node"u8, job.Node)
             .Text("time"u8, TimeText(job.SentAt))
             .Text("since"u8, TimeText(job.State.At))
             .Text("reason"u8, job.State.Reason.Span);
+        OptionalText(json, "due"u8, TimeText(job.DueAt) ?? "");
         OptionalText(json, "waits_for"u8, job.WaitsFor);
         if (retryRefusal is not null)
         {

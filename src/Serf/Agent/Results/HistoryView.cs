@@ -124,6 +124,7 @@ internal sealed class HistoryView
                 HistoryText.WriteSubject(entry, json);
                 json.Text("sender"u8, NodeOf(entry));
                 _ = entry.Target.Length > 0 ? json.Text("target"u8, entry.Target) : json;
+                _ = entry.DueAt != 0 ? json.Text("due"u8, Timestamps.Text(entry.DueAt)) : json;
                 WritePlan(entry, json);
                 break;
             case HistoryEntry.RolloutEnd:

@@ -19,6 +19,9 @@ internal static class KeptNotice
             { KeptUntil: > 0 } =>
                 $"The event is kept until {Timestamps.Text(job.KeptUntil)}, and runs if a node gets a one: handler "
                 + $"for it. To drop it: {cancel}",
+            { IsDelayed: true, WaitsFor.Length: 0 } =>
+                $"The job stays in its queue, and runs no earlier than {Timestamps.Text(job.DueAt)}. "
+                + $"To drop it: {cancel}",
             { Phase: not JobPhase.Failed } when pause.Length > 0 =>
                 $"The job stays in its queue until it has run. This node is paused {pause}",
             { WaitsFor.Length: > 0 } =>

@@ -8,6 +8,7 @@ using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.History;
 using Serf.Cli.Parsing;
+using Serf.Cli.Queues;
 using Serf.Cli.Results;
 using Serf.Cluster;
 using Serf.Cluster.History;
@@ -116,6 +117,7 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             FollowRunsRequest request = new() { Id = _id.Value, OutputSize = Limits.RunOutputSizeMax };
             client.Call(RpcCommands.Runs, request);
             client.Follow<RunsRecord>(record => HandleRun(record, context));
+            MentionDelay(client, context);
             foreach ((string node, EventReport report) in _outcome.Reports)
             {
                 context.Output.Write(RunJson.ComesLast(report) ? RunJson.Line(node, _outcome) : "");
@@ -229,6 +231,7 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             Output = new(context, _isJson),
             HasExpectFlag = false,
         };
+        MentionDelay(client, context);
         int status = printer.Run(client, request, name: null);
         if (printer.Misfit is { } misfit)
         {
@@ -245,6 +248,16 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         return status;
+    }
+
+    // The workers only report that the job waits.
+    private void MentionDelay(RpcClient client, CliContext context)
+    {
+        if (WaitingJobNotices.Find(client, _id.Value) is { IsDelayed: true } job)
+        {
+            string time = QueueText.DueTime(job, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+            context.Error.Write($"The job is delayed until {time}\n");
+        }
     }
 
     private bool HandleRun(RunsRecord record, CliContext context)
@@ -350,11 +363,11 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         return true;
     }
 
-    private static string Line(long time, string kind, string text)
-    {
-        string at = Timestamps.TimeOf(time).ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
-        return $"{at}  {kind,-13}  {VisibleText.Of(text)}";
-    }
+    private static string Line(long time, string kind, string text) =>
+        $"{TimeText(time)}  {kind,-13}  {VisibleText.Of(text)}";
+
+    private static string TimeText(long time) =>
+        Timestamps.TimeOf(time).ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 
     private void Print(HistoryEntry entry, HistoryView view, CliContext context)
     {
@@ -415,10 +428,11 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         string sender = name.Length > 0 ? $", from {name}" : "";
         sender += HistoryText.SignerOf(entry);
         string target = entry.Target.Length > 0 ? $", for {entry.Target}" : "";
+        string delay = entry.DueAt != 0 ? $", delayed until {TimeText(entry.DueAt)}" : "";
         string place = view.Nodes.Count > 1 ? view.PlaceOf(entry) + ": " : "";
         string text = entry.Kind switch
         {
-            _ when entry.IsOfEvent => $"{subject}{sender}{target} ({entry.Id})",
+            _ when entry.IsOfEvent => $"{subject}{sender}{target}{delay} ({entry.Id})",
             HistoryEntry.Run or HistoryEntry.FetchRun => place + RunText.Of(entry)
                 + $"{(entry.Signer.Length > 0 ? ", retry signed by " + entry.Signer : "")} ({entry.Id})",
             HistoryEntry.Query =>

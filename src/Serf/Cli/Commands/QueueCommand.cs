@@ -36,16 +36,18 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf queue [options] [NAME]
 
-          Shows the cluster's work queues, or the queue NAME: the waiting, running and
-          failed jobs, the age of the oldest waiting job, the jobs that succeeded in the
-          last minute, and the workers. Works on any node. To add a job, use
-          "serf event NAME PAYLOAD". A change exits with 0 only if it is confirmed.
+          Shows the cluster's work queues, or the queue NAME: the waiting, delayed,
+          running and failed jobs, the age of the oldest waiting job, the jobs that
+          succeeded in the last minute, and the workers. Works on any node. To add a
+          job, use "serf event NAME PAYLOAD". A change exits with 0 only if it is
+          confirmed.
 
         Options:
 
           -list                     List the jobs, oldest first. Default: false.
-          -state=waiting|running|failed
-                                    List only the jobs in this state. Default: all.
+          -state=waiting|delayed|running|failed
+                                    List only the jobs in this state, delayed ones by
+                                    their time. Default: all.
           -limit=NUMBER             List at most this many jobs, up to 10000.
                                     Default: 100.
           -id=ID                    Show this job, even if it has ended. Default: none.
@@ -59,10 +61,10 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
                                     continues, but is not retried. Default: none.
           -create                   Make NAME a queue before it has a worker.
                                     Default: false.
-          -clear                    Cancel the waiting jobs of NAME. Its workers, and
-                                    its running and failed jobs, stay. With
-                                    -state=failed, discard only the failed jobs.
-                                    Default: false.
+          -clear                    Cancel the waiting and delayed jobs of NAME. Its
+                                    workers, and its running and failed jobs, stay.
+                                    With -state=waiting, delayed or failed, cancel only
+                                    those jobs. Default: false.
           -delete                   Delete the queue NAME and cancel its jobs. It must
                                     not have a worker. Default: false.
           -drain                    Take no more jobs on this node, until -resume or a
@@ -139,7 +141,7 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
             : _cancel.IsSet ? changes.Cancel(_cancel.Value)
             : _create.Value ? changes.Create(name)
             : ClearsFailed ? changes.ClearFailed(name)
-            : _clear.Value ? changes.Clear(name)
+            : _clear.Value ? changes.Clear(name, _state.Value)
             : _delete.Value ? changes.Delete(name)
             : _drain.Value || _wait.IsSet ? changes.Drain(_drain.Value, timeout, PollInterval)
             : _resume.Value ? changes.Resume()
@@ -181,12 +183,13 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
     {
         if (_state.IsSet && RpcJob.PhaseOf(_state.Value) is null)
         {
-            throw Misuse("-state must be waiting, running or failed.");
+            throw Misuse(
+                "-state must be waiting, running or failed. For jobs whose time has not come, use -state=delayed.");
         }
 
         if (_clear.Value && RpcJob.PhaseOf(_state.Value) == JobPhase.Running)
         {
-            throw Misuse("-clear takes -state=waiting or -state=failed. To cancel a running job, use -cancel=ID.");
+            throw Misuse("-clear takes -state=waiting, delayed or failed. To cancel a running job, use -cancel=ID.");
         }
 
         // The prefix belongs to the handler's filter, and no worker would ever take jobs of this name.

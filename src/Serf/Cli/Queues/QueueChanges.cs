@@ -66,13 +66,17 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
     public int Create(ByteString name) =>
         Report($"Queue '{name}' exists", client.Change(RpcCommands.CreateQueue, new QueueRequest(name)));
 
-    public int Clear(ByteString name)
+    /// <inheritdoc cref="Rpc.Server.QueueOperations.Clear" path="/param"/>
+    public int Clear(ByteString name, string state)
     {
-        QueueChange change = client.Change(RpcCommands.ClearQueue, new QueueRequest(name));
-        string text = $"Cancelled {QueueText.Count(change.Count)} waiting in '{name}'";
-        if (change.KeptRunningCount + change.KeptFailedCount > 0)
+        // An earlier agent would ignore the state, and cancel the waiting jobs.
+        QueueViews.RequireState(client, state);
+        QueueChange change = client.Change(RpcCommands.ClearQueue, new QueueRequest(name) { State = state });
+        string text = $"Cancelled {ClearedOf(change, state)} in '{name}'";
+        if (change.KeptDelayedCount + change.KeptRunningCount + change.KeptFailedCount > 0)
         {
-            text += $"; kept {change.KeptRunningCount} running and {change.KeptFailedCount} failed";
+            string delayed = change.KeptDelayedCount > 0 ? $"{change.KeptDelayedCount} delayed, " : "";
+            text += $"; kept {delayed}{change.KeptRunningCount} running and {change.KeptFailedCount} failed";
         }
 
         using JsonWriter json = new(isIndented: true);
@@ -96,6 +100,7 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
     {
         QueueChange change = client.Change(RpcCommands.DeleteQueue, new QueueRequest(name));
         string jobs = QueueText.Count(change.Count);
+        jobs += change.DelayedCount > 0 ? $" ({change.DelayedCount} delayed)" : "";
         return Report($"Queue '{name}' is deleted, with {jobs}{RunsOf(change)}", change);
     }
 
@@ -128,6 +133,17 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
             ? $"{error}; use -sign. {JobObstacles.OpenAndRetry}"
             : error);
 
+    private static string ClearedOf(QueueChange change, string state)
+    {
+        if (state == RpcJob.Delayed)
+        {
+            return $"{QueueText.Count(change.Count)} delayed";
+        }
+
+        string waiting = $"{QueueText.Count(change.Count - change.DelayedCount)} waiting";
+        return change.DelayedCount > 0 ? $"{waiting} and {change.DelayedCount} delayed" : waiting;
+    }
+
     private static string RunsOf(QueueChange change) =>
         change.Running.Length > 0
             ? $"; an application is asked to stop, but a script that runs on {change.Running} continues"
@@ -144,7 +160,7 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
     private int Report(string text, QueueChange change, string? error = null)
     {
         using JsonWriter json = new(isIndented: true);
-        json.BeginObject().Number("jobs"u8, change.Count).Text("still_running_on"u8, change.Running);
+        QueueJson.Changed(json.BeginObject(), change).Text("still_running_on"u8, change.Running);
         return ReportJobs(text, json, change, error);
     }
 

@@ -17,9 +17,6 @@ internal static class QueueText
     // Of a payload in a list of jobs.
     private const int PayloadWidthMax = 80;
 
-    public static string[] QueueHeading =>
-        ["QUEUE", "WAITING", "RUNNING", "FAILED", "OLDEST", "RATE", "WORKERS"];
-
     public static string[] JobHeading =>
         ["ID", "QUEUE", "STATE", "ATTEMPTS", "NODE", "AGE", "REASON", "PAYLOAD"];
 
@@ -31,17 +28,27 @@ internal static class QueueText
             + NameList.Of(names.ConvertAll(static name => $"{name.Name}"), countMax: 3);
     }
 
+    /// <summary>The heading, and then a row for each queue. Delayed jobs have a column only if there are any.</summary>
     /// <param name="now">Milliseconds since 1970, as in all methods.</param>
-    public static string[] Row(QueueSummary queue, long now) =>
-    [
-        queue.Name.ToString(), $"{queue.WaitingCount}", $"{queue.RunningCount}", $"{queue.FailedCount}",
-        TopLayout.Age(queue.OldestAt, now), $"{queue.SucceededInLastMinute}/min", Workers(queue),
-    ];
+    /// <param name="isForScript">That column is the last, so that the others keep their places.</param>
+    public static List<string[]> Table(List<QueueSummary> queues, long now, bool isForScript)
+    {
+        string[] heading = ["QUEUE", "WAITING", "RUNNING", "FAILED", "OLDEST", "RATE", "WORKERS"];
+        if (!queues.Exists(static queue => queue.DelayedCount > 0))
+        {
+            return [heading, .. queues.Select(queue => Row(queue, now))];
+        }
+
+        int place = isForScript ? heading.Length : Array.IndexOf(heading, "RUNNING");
+        return [With(heading, "DELAYED"), .. queues.Select(queue => With(Row(queue, now), Delayed(queue, now)))];
+
+        string[] With(string[] row, string field) => [.. row[..place], field, .. row[place..]];
+    }
 
     public static string[] Row(RpcJob job, long now) =>
     [
-        job.Id, job.Name.ToString(), job.State, $"{job.AttemptCount}", OrDash(job.Node),
-        TopLayout.Age(job.SentAt, now), OrDash(ReasonOf(job)),
+        job.Id, job.Name.ToString(), job.ShownState, $"{job.AttemptCount}", OrDash(job.Node),
+        job.IsDelayed ? "-" : TopLayout.Age(Math.Max(job.SentAt, job.DueAt), now), OrDash(ReasonOf(job, now)),
         OrDash(ScreenText.Cut(VisibleText.Of(ByteText.FromBytes(job.Payload ?? [])), PayloadWidthMax)),
     ];
 
@@ -52,11 +59,12 @@ internal static class QueueText
         [
             ["ID:", job.Id],
             ["Queue:", job.Name.ToString()],
-            ["State:", job.State + (job.Since == 0 ? "" : $", since {Time(job.Since, now)}")],
+            ["State:", job.ShownState + (job.Since == 0 ? "" : $", since {Time(job.Since, now)}")],
             ["Waits for:", job.WaitsFor ?? ""],
             ["Attempts:", RpcJob.PhaseOf(job.State) is null ? "" : $"{job.AttemptCount}"],
             ["Node:", job.Node],
             ["Sent:", job.SentAt == 0 ? "" : Time(job.SentAt, now)],
+            ["Due:", job.DueAt == 0 ? "" : DueTime(job, now)],
             ["Kept until:", job.KeptUntil == 0 ? "" : Timestamps.Text(job.KeptUntil)],
             ["Reason:", job.Reason.ToString()],
             ["Payload:", ByteText.FromBytes(job.Payload ?? [])],
@@ -97,12 +105,39 @@ internal static class QueueText
 
     public static string Count(int jobCount) => jobCount == 1 ? "1 job" : $"{jobCount} jobs";
 
-    private static string ReasonOf(RpcJob job)
+    /// <summary>As in <c>2027-01-04T20:00:00.000Z (in 1h59m)</c>.</summary>
+    public static string DueTime(RpcJob job, long now) =>
+        job.DueAt > now ? $"{Timestamps.Text(job.DueAt)} ({Until(job.DueAt, now)})" : Time(job.DueAt, now);
+
+    private static string[] Row(QueueSummary queue, long now) =>
+    [
+        queue.Name.ToString(), $"{queue.WaitingCount}", $"{queue.RunningCount}", $"{queue.FailedCount}",
+        TopLayout.Age(queue.OldestAt, now), $"{queue.SucceededInLastMinute}/min", Workers(queue),
+    ];
+
+    private static string Delayed(QueueSummary queue, long now) =>
+        queue.DelayedCount == 0 ? "0" : $"{queue.DelayedCount} (next {Until(queue.NextDueAt, now)})";
+
+    // With one unit, as in an age, a delay of two days would at once seem to be one.
+    private static string Until(long time, long now)
+    {
+        double seconds = Math.Ceiling((Timestamps.TimeOf(time) - Timestamps.TimeOf(now)).TotalSeconds);
+        return TimeSpan.FromSeconds(seconds) switch
+        {
+            { Days: > 0 } left => $"in {left.Days}d{left.Hours}h",
+            { Hours: > 0 } left => $"in {left.Hours}h{left.Minutes}m",
+            { Minutes: > 0 } left => $"in {left.Minutes}m{left.Seconds}s",
+            { Seconds: > 0 } left => $"in {left.Seconds}s",
+            _ => "now",
+        };
+    }
+
+    private static string ReasonOf(RpcJob job, long now)
     {
         string reason = job.Reason.ToString();
         if (job.WaitsFor is not { Length: > 0 } awaited)
         {
-            return reason;
+            return job.IsDelayed ? $"due {DueTime(job, now)}{(reason.Length > 0 ? "; " : "")}{reason}" : reason;
         }
 
         bool isTold = awaited.Contains(reason, StringComparison.Ordinal);

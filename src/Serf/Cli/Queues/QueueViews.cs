@@ -32,6 +32,16 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
         return list with { Queues = found };
     }
 
+    /// <exception cref="RpcClientException">The state is <c>delayed</c>, and the agent cannot tell it.</exception>
+    public static void RequireState(RpcClient client, string state)
+    {
+        if (state == RpcJob.Delayed && !client.Queues().TakesDelays)
+        {
+            throw new RpcClientException(
+                "-state=delayed needs an agent with Serf.Native 1.24 or later; this one takes such jobs for waiting");
+        }
+    }
+
     public static JsonWriter Write(JsonWriter json, RpcJob job) =>
         job.ToInfo() is { } open ? QueueJson.Job(json, open) : QueueJson.Job(json, job.ToEnd());
 
@@ -54,7 +64,8 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
             queues.RemoveAll(static queue => !queue.IsQueue);
         }
 
-        WriteTable(QueueText.QueueHeading, queues.ConvertAll(static queue => QueueText.Row(queue, Now)));
+        List<string[]> table = QueueText.Table(queues, Now, isForScript: !context.IsTerminal);
+        WriteTable(table[0], table[1..]);
         if (QueueText.NodeState(list) is { Length: > 0 } state)
         {
             context.Output.Write($"{(queues.Count > 0 ? "\n" : "")}{VisibleText.Of(state)}\n");
@@ -91,6 +102,7 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
 
     public int ListJobs(ByteString name, string state, int limit)
     {
+        RequireState(client, state);
         _ = Select(client, name);
         JobList list = client.Jobs(new JobsRequest(name, state, limit, "", IsBrief: false));
         List<RpcJob> jobs = [.. list.Jobs];

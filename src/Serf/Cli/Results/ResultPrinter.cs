@@ -108,9 +108,9 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
 
 
         // The usual error would blame a lack of free nodes, perhaps beside an idle one.
-        if (isOver && Verdict == OutcomeVerdict.JobQueued && WaitingJobNotices.NamesWait(client, request.Id))
+        if (isOver && Verdict == OutcomeVerdict.JobQueued && WaitingJobNotices.ErrorOf(client, request.Id) is { } error)
         {
-            context.Error.Write("Error: the item is still waiting\n");
+            context.Error.Write($"Error: {error}\n");
             return Output?.Conclude(1) ?? 1;
         }
 

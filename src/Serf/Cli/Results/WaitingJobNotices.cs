@@ -11,17 +11,25 @@ namespace Serf.Cli.Results;
 /// <summary>Prints the <see cref="KeptNotice"/> for each event of a command that has failed.</summary>
 internal static class WaitingJobNotices
 {
-    /// <summary>The job's notice will name something other than a free worker that it waits for.</summary>
-    public static bool NamesWait(RpcClient client, string id)
+    /// <returns>The error for a job that waits for something other than a free worker; otherwise null.</returns>
+    public static string? ErrorOf(RpcClient client, string id) => Find(client, id) switch
+    {
+        { IsDelayed: true } => "the job is still delayed",
+        { WaitsFor.Length: > 0 } => "the item is still waiting",
+        _ => null,
+    };
+
+    /// <returns>Null if the agent knows no such job.</returns>
+    public static RpcJob? Find(RpcClient client, string id)
     {
         try
         {
-            return client.Jobs(new JobsRequest { Id = id }).Jobs is [{ WaitsFor.Length: > 0 }];
+            return client.Jobs(new JobsRequest { Id = id }).Jobs is [{ } job] ? job : null;
         }
         catch (RpcClientException)
         {
             // A release before 1.18 does not say.
-            return false;
+            return null;
         }
     }
 

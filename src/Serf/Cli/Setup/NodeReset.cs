@@ -170,11 +170,12 @@ internal sealed class NodeReset(NodePlace place, CliContext context)
         QueueList list = agent.Queues();
         foreach (QueueSummary queue in list.Summaries)
         {
-            int count = queue.WaitingCount + queue.FailedCount + queue.OverflowCount;
+            int count = queue.WaitingCount + queue.DelayedCount + queue.FailedCount + queue.OverflowCount;
             if (queue.IsQueue && count > 0
                 && (isAlone || queue.Workers.TrueForAll(worker => worker.Node.ToString() == name)))
             {
-                Warn($"the queue {queue.Name} has {QueueText.Count(count)} waiting or failed. " + (isAlone
+                string states = queue.DelayedCount > 0 ? "waiting, delayed or failed" : "waiting or failed";
+                Warn($"the queue {queue.Name} has {QueueText.Count(count)} {states}. " + (isAlone
                     ? "No other member is up, so any that only this node has will be lost"
                     : "No other member works on it"));
             }

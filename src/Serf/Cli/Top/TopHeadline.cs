@@ -28,7 +28,8 @@ internal static class TopHeadline
         long running = queues.Sum(static queue => (long)queue.RunningCount);
         long failed = queues.Sum(static queue => (long)queue.FailedCount);
         string jobs = $"jobs: {waiting} waiting, {running} running, {failed} failed";
-        string whole = $"{node}: {health}{traffic}; {jobs}";
+        long delayed = queues.Sum(static queue => (long)queue.DelayedCount);
+        string whole = $"{node}: {health}{traffic}; {jobs}{(delayed > 0 ? $", {delayed} delayed" : "")}";
         if (Fits(whole, lineWidth))
         {
             return whole;

@@ -291,15 +291,17 @@ internal static class TopLayout
 
     private static void AddQueues(Table table, QueueList list, AlarmReport report, bool isForScript, long now)
     {
-        foreach (QueueSummary queue in list.Summaries.FindAll(one => one.IsQueue || isForScript))
+        List<QueueSummary> queues = list.Summaries.FindAll(one => one.IsQueue || isForScript);
+        List<string[]> rows = QueueText.Table(queues, now, isForScript);
+        foreach ((QueueSummary queue, string[] row) in queues.Zip(rows.Skip(1)))
         {
-            table.Add(TopQueues.ColourOf(queue, report), QueueText.Row(queue, now));
+            table.Add(TopQueues.ColourOf(queue, report), row);
         }
 
-        table.End(QueueText.QueueHeading);
+        table.End(rows[0]);
         if (!isForScript)
         {
-            AddWarnings(table, "DELAYS", list.Summaries.SelectMany(QueueText.Notes));
+            AddWarnings(table, "HELD UP", list.Summaries.SelectMany(QueueText.Notes));
         }
 
         if (QueueText.NodeState(list) is { Length: > 0 } text)

@@ -210,7 +210,7 @@ public sealed class QueueCommandTests : IDisposable
     [InlineData("-clear -state=failed", "The name of a queue must be specified.")]
     [InlineData("-clear -state=faild job", "-state must be waiting, running or failed.")]
     [InlineData("-clear -state= job", "-state must be waiting, running or failed.")]
-    [InlineData("-clear -state=running job", "-clear takes -state=waiting or -state=failed.")]
+    [InlineData("-clear -state=running job", "-clear takes -state=waiting, delayed or failed.")]
     [InlineData("-clear -state=failed -limit=5 job", "-limit cannot be used with -clear.")]
     [InlineData("-clear -state=failed -list job", "-list cannot be used with -clear.")]
     [InlineData("-delete", "The name of a queue must be specified.")]

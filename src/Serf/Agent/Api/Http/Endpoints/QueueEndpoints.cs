@@ -32,20 +32,19 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
     {
         int limit = UsualJobCount;
         string state = request.Parameters.Take("state").ToString();
-        JobPhase? phase = RpcJob.PhaseOf(state);
         HttpError? error = request.Parameters.Take("limit", Limits.FailedJobCountMax, ref limit)
-            ?? (phase is null && state.Length > 0
-                ? new HttpError(400, "state must be waiting, running or failed")
+            ?? (RpcJob.PhaseOf(state) is null && state.Length > 0
+                ? new HttpError(400, "state must be waiting, delayed, running or failed")
                 : request.Parameters.Rest() ?? ErrorOf(Queues(request).FindQueue(request.Name)));
         if (error is not null)
         {
             return error;
         }
 
-        List<JobInfo> jobs = Jobs.WithWaits(Jobs.List(request.Name, phase, limit + 1), request.Now);
+        List<JobInfo> jobs = Queues(request).ListJobs(request.Name, state, limit + 1);
         JsonWriter json = BeginList(request).Key("jobs"u8).BeginArray();
         jobs[..Math.Min(jobs.Count, limit)].ForEach(job => QueueJson.Job(json, job, Jobs.RefusalOfRetry(job.Id)));
-        bool hasMore = jobs.Count > limit || Queues(request).HasUnlisted(request.Name, phase, jobs.Count);
+        bool hasMore = jobs.Count > limit || Queues(request).HasUnlisted(request.Name, state, jobs.Count);
         return request.Reply(json.EndArray().Key("more"u8).Bool(hasMore).EndObject());
     }
 
@@ -84,10 +83,14 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
     public HttpError? Create(HttpRequest request) =>
         Change(request, (queues, done) => queues.Create(request.Name, done));
 
-    public HttpError? Clear(HttpRequest request) => Change(
-        request,
-        (queues, done) => queues.Clear(request.Name, done),
-        static (json, result) => QueueJson.Cleared(json, result.Change));
+    public HttpError? Clear(HttpRequest request)
+    {
+        string state = request.Parameters.Take("state").ToString();
+        return QueueOperations.ErrorOfClearing(state) is { } mistake ? new HttpError(400, mistake) : Change(
+            request,
+            (queues, done) => queues.Clear(request.Name, state, done),
+            static (json, result) => QueueJson.Cleared(json, result.Change));
+    }
 
     public HttpError? ClearFailed(HttpRequest request) => Change(
         request,
