@@ -22,12 +22,18 @@ internal static class JobDoubt
 
         long wallTime = node.WallTime;
         UserEvent userEvent = job.Event;
-        Validity validity = Validity.Always.EndingBy(job.ExpiresAt, userEvent.AgesFrom);
+        Validity validity = Validity.Always.EndingBy(job.ExpiresAt, userEvent.SentAt);
         TimeSpan lifetime = job.Lifetime;
         if (userEvent.Signature is { } signature && node.Effects.Gate?.Signers.Of(job.Queue.Name) is not null)
         {
             validity = Validity.OfJob(userEvent, job.State.Retry.Signature);
             lifetime = TimeSpan.FromMilliseconds(validity.Until - signature.SignedAt);
+        }
+
+        // A node that has delayed jobs knows the cluster's time, so it need not guess.
+        if (job.HasDelay && wallTime > validity.Until)
+        {
+            return node.Observer.Clock.EarliestTime(now) <= validity.Until;
         }
 
         if (!validity.IsEndInDoubtAt(wallTime))
@@ -39,9 +45,8 @@ internal static class JobDoubt
         job.LateSince = Instant.Min(job.LateSince, now);
 
         // The job has expired for certain once this agent has had it for all of its lifetime.
-        Instant openSince = JobDelays.OpenSince(job, node, now);
-        Instant knownSince = openSince == Instant.LongAgo ? job.LateSince : openSince;
-        return now < knownSince + (lifetime - userEvent.Delay) && now < job.LateSince + _lateMax;
+        Instant knownSince = job.AddedAt == Instant.LongAgo ? job.LateSince : job.AddedAt;
+        return now < knownSince + lifetime && now < job.LateSince + _lateMax;
     }
 
     /// <returns>See <see cref="Handlers.JobLease.Age"/>.</returns>
