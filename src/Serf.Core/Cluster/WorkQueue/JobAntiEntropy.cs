@@ -391,6 +391,7 @@ internal sealed class JobAntiEntropy(
     {
         UserEvent? before = null;
         List<JobRecord> copies = [];
+        List<JobUpdate> ended = [];
         while (StoreRecord.TryRead(ref records, out StoreRecord record))
         {
             if (record.Kind == (byte)JobRecordKind.Tombstones)
@@ -407,7 +408,10 @@ internal sealed class JobAntiEntropy(
             {
                 before = job.Event;
                 classifier.Accept(job, now);
-                TellIfEnded(job.Event.Id, transfer.Peer, now);
+                if (job.Event.IsDelayed && table.Completions.Find(job.Event.Id) is { } completion)
+                {
+                    ended.Add(new JobUpdate(completion.Id, completion, null));
+                }
             }
             else if (record.Kind == (byte)JobRecordKind.Withdrawn)
             {
@@ -421,6 +425,7 @@ internal sealed class JobAntiEntropy(
             }
         }
 
+        TellOfEnded(ended, transfer.Peer, now);
         if (transfer.Wanted is { } wanted)
         {
             handover!.Add(copies, wanted, transfer.IsHandover, now);
@@ -428,11 +433,14 @@ internal sealed class JobAntiEntropy(
     }
 
     // A delayed job may end long after its block was forgotten. The member then does not fetch its tombstone.
-    private void TellIfEnded(EventId id, QueuePeer peer, Instant now)
+    private void TellOfEnded(List<JobUpdate> ended, QueuePeer peer, Instant now)
     {
-        if (BlockChecksums.BlockOf(id.Time) < table.Completions.Floor && table.Completions.Find(id) is { } completion)
+        // As many as fit into one packet.
+        const int CountMax = 32;
+        for (int start = 0; start < ended.Count; start += CountMax)
         {
-            peers.Send(peer, new JobUpdates(Token: 0, [new JobUpdate(id, completion, null)]), now);
+            int count = Math.Min(CountMax, ended.Count - start);
+            peers.Send(peer, new JobUpdates(Token: 0, ended.GetRange(start, count)), now);
         }
     }
 
