@@ -103,8 +103,9 @@ internal sealed class HostedHandlers : ILocalHandlers
 
     OutputHolder? ILocalHandlers.HolderOf(EventId id) => null;
 
-    private static bool Reaches(UserEvent userEvent) =>
-        userEvent is { Delivery: DeliveryKind.Handlers or DeliveryKind.Prefetch, IsKeptRecord: false };
+    // A delayed job is only for workers, and an embedded node has none.
+    private static bool Reaches(UserEvent userEvent) => !userEvent.IsDelayed
+        && userEvent is { Delivery: DeliveryKind.Handlers or DeliveryKind.Prefetch, IsKeptRecord: false };
 
     private static string TextOf(ByteString bytes, ref (ByteString Bytes, string Text) last) =>
         (last = last.Bytes == bytes ? last : (bytes, bytes.ToString())).Text;
