@@ -284,9 +284,18 @@ internal sealed partial class AgentClient : IJobBackend
             // An agent that has held the request is asked again at once, or the job could end unseen.
             if (_link.Time.GetElapsedTime(askedAt) < _jobWaitTime / 2)
             {
-                await PauseAsync(pause, cancel).ConfigureAwait(false);
+                await PauseAsync(Math.Max(pause, MillisecondsOfDelay(list)), cancel).ConfigureAwait(false);
             }
         }
+    }
+
+    // Until its time, a job can only be canceled, so its waiter asks seldom.
+    private int MillisecondsOfDelay(JobList list)
+    {
+        long left = list.Jobs is [{ IsDelayed: true } job]
+            ? job.DueAt - _link.Time.GetUtcNow().ToUnixTimeMilliseconds()
+            : 0;
+        return (int)Math.Clamp(left, 0, _jobWaitTime.TotalMilliseconds);
     }
 
     /// <returns>Null if no node reports a successful run in time.</returns>
