@@ -4,6 +4,7 @@ import os
 import socket
 import struct
 import threading
+import time
 import warnings
 
 # The size in bytes of the length field that follows each of these type codes.
@@ -62,6 +63,10 @@ def with_delay(queue, seconds):
     name = queue.encode() if isinstance(queue, str) else queue
     tag, value = b"\0wait", b"%d" % math.ceil(seconds * 1000)
     return name + b"\0\xc1\0" + bytes([len(tag)]) + tag + bytes([len(value)]) + value
+
+
+class QueueNotReady(RuntimeError):
+    """The members have yet to confirm a new queue. Nothing was sent, and the connection stays open."""
 
 
 class Serf:
@@ -124,6 +129,9 @@ class Serf:
         header = unpack(self.read)
         if header["Seq"] == self.stream:
             self.waiting.append(unpack(self.read))
+        elif header["Error"] == "no room in work queue yet: it is being created":
+            unpack(self.read)
+            raise QueueNotReady(header["Error"])
         elif header["Error"]:
             self.close()
             if header["Error"] == "every node would refuse it: it is not signed":
@@ -156,8 +164,12 @@ class Serf:
         if delay and not self.takes_delays:
             raise RuntimeError("a delay needs an agent with Serf.Native 1.24 or later")
         body = {"Name": with_delay(queue, delay) if delay else queue, "Payload": payload, "Job": True}
-        reply = self.call("publish", body if key is None else {**body, "Key": key})
-        return reply["ID"], reply.get("Repeat", False)
+        while True:
+            try:
+                reply = self.call("publish", body if key is None else {**body, "Key": key})
+                return reply["ID"], reply.get("Repeat", False)
+            except QueueNotReady:
+                time.sleep(0.02)
 
     def call(self, command, body=None):
         """Sends a command and returns the body of its reply. After an error, open a new connection."""
