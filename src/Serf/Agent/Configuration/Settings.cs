@@ -68,8 +68,8 @@ internal static class Settings
 
     public static readonly BoolSetting UdpPolling = new("udp_polling", Gossip)
     {
-        Help = "Always poll the gossip socket, instead of only while it is busy. This saves a little CPU time on a "
-            + "host with hundreds of agents.",
+        Help = "If a host runs hundreds of agents, set this to save a little CPU time. The agent then always polls "
+            + "the gossip socket, instead of only while it is busy.",
     };
 
     public static readonly MapSetting Tags = new("tags", Node)
@@ -291,7 +291,8 @@ internal static class Settings
     public static readonly NumberSetting UserEventSizeMax = new("user_event_size_limit", Events)
     {
         Default = 512,
-        Help = "Maximum bytes of an encoded user event. At most 9216, which jobs always get.",
+        Help = "Maximum bytes of an encoded user event, up to 9216. A job may always have 9216 bytes, whatever you "
+            + "set here.",
     };
 
     public static readonly ListSetting StartJoin = new("start_join", Joining)
@@ -368,9 +369,9 @@ internal static class Settings
     public static readonly SizeSetting EventStoreSize = new("event_store_size", Events)
     {
         Default = 64 * 1024 * 1024,
-        Help = "Maximum size of the event store on disk. When the store is full, it keeps only the IDs of "
-            + "older finished jobs. Then the oldest events are dropped, even if they have not been handled. "
-            + "Waiting and failed jobs are kept apart, and may take half as much again.",
+        Help = "Maximum size of the event store on disk. When the store is full, it first shrinks older finished "
+            + "jobs to their IDs. If that is not enough, it drops the oldest events, even if they have not been "
+            + "handled. Waiting and failed jobs are stored apart, and may take another half of this size.",
     };
 
     public static readonly DurationSetting EventStoreAge = new("event_store_age", Events)
@@ -383,14 +384,16 @@ internal static class Settings
     public static readonly SizeSetting FileStoreSize = new("file_store_size", Events)
     {
         Default = 2L << 30,
-        Help = "Maximum size of the files of events, which are kept in the event store for `event_store_age`. To make "
-            + "room, the oldest are dropped, last of all those that a retry or a lagging handler may need.",
+        Help = "Maximum size of the files of events, which are kept in the event store for `event_store_age`. When "
+            + "the files reach this size, the oldest are dropped. Those that a retry or a lagging handler may still "
+            + "need go last.",
     };
 
     public static readonly NumberSetting HandlerRetries = new("handler_retries", Events)
     {
-        Help = "How many times to retry a handler that fails on a user event. Requires `event_store`. The "
-            + "delay between retries grows from one second to one minute.",
+        Help = "How many times to retry a handler that fails on a user event or a job, unless the handler has "
+            + "`retries:`. By default, it is not retried. Requires `event_store`. The delay between retries grows "
+            + "from one second to one minute.",
         IsPositive = true,
         IsReloaded = true,
     };
@@ -405,9 +408,9 @@ internal static class Settings
     public static readonly DurationSetting HandlerAgeMax = new("handler_max_age", Events)
     {
         ComputedDefault = "no limit",
-        Help = "Skip user events older than this instead of running their handlers. An older job is dropped, "
-            + "with a warning in the log. To set a limit for a single event, use `serf event -expires`. Both limits "
-            + "require synchronized clocks.",
+        Help = "If a user event is older than this, skip it instead of running its handlers. If a job is older, it "
+            + "is dropped, with a warning in the log. To set a limit for a single event, use `serf event -expires`. "
+            + "Both limits require synchronized clocks.",
         IsReloaded = true,
     };
 
@@ -430,10 +433,10 @@ internal static class Settings
 
     public static readonly BoolSetting DisableFastDetection = new("disable_fast_detection", Failures)
     {
-        Help = "Treat a member whose host refuses UDP and TCP like an unresponsive one, as HashiCorp Serf "
-            + "does. By default it is marked as failed sooner, because its agent has usually "
-            + "exited. Set this on all nodes if firewalls or container engines refuse the port for a "
-            + "moment. The wan profile and a `suspicion_mult` above 4 also turn fast detection off.",
+        Help = "Set this on all nodes if firewalls or container engines refuse the gossip port for a moment. By "
+            + "default, when a member's host refuses UDP and TCP, the member is marked as failed sooner, because "
+            + "its agent has usually exited. With this setting, it is treated like an unresponsive one, as in "
+            + "HashiCorp Serf. The wan profile and a `suspicion_mult` above 4 have the same effect.",
     };
 
     public static readonly TextSetting SnapshotPath = new("snapshot_path", Joining)
@@ -462,8 +465,8 @@ internal static class Settings
     public static readonly BoolSetting Ephemeral = new("ephemeral", Leaving)
     {
         Flag = "ephemeral",
-        Help = "Nobody waits for this node once it stops or fails. Use it for short-lived machines, as in "
-            + "autoscaling and CI. Implies `leave_on_terminate`, and overrides `returns_after_stop`.",
+        Help = "Set this on a short-lived machine, as in autoscaling and CI. Once it stops or fails, nobody waits "
+            + "for it. Implies `leave_on_terminate`, and overrides `returns_after_stop`.",
     };
 
     public static readonly DurationSetting LeaveTimeout = new("leave_timeout", Leaving)
@@ -589,8 +592,9 @@ internal static class Settings
 
     public static readonly BoolSetting JoinNoSigners = new("join_no_signers", Joining)
     {
-        Help = "With a join token, do not take over the inviter's `run_signers`. While the node has none of its own, "
-            + "commands and deploys leave it out, however it has joined. For containers.",
+        Help = "Set this in a container that should run no commands. When it joins with a token, it then does not "
+            + "take over the inviter's `run_signers`. As long as it has none of its own, commands and deploys leave "
+            + "it out, however it has joined.",
     };
 
     public static readonly NumberSetting RetryCountMax = new("retry_max_attempts", Joining)
@@ -622,7 +626,7 @@ internal static class Settings
         Default = true,
         Flag = "disable-compression",
         IsFlagNegative = true,
-        Help = "Compress gossip.",
+        Help = "Compress gossip. The flag turns that off.",
     };
 
     public static readonly TextSetting StatsiteAddress = new("statsite_addr", Output)

@@ -36,11 +36,13 @@ internal sealed class SettingsCommand(FlagSet flags) : Command(flags)
           "reloadable" take effect immediately. All other settings need a restart.
         - A dot in a key means a nested object: `"mdns": { "interface": "eth0" }`.
         - The variable of a setting is `SERF_AGENT_` and its key in upper case, with `_`
-          for a dot. Write lists and objects in JSON, or separate their items with
-          commas or line breaks: `SERF_AGENT_TAGS=role=web,zone=a`. Commas do not
-          separate event handlers. Quotes around a value are dropped, except from
-          tokens, `label` and `discover`. An empty variable is not set, and false in a
-          file or a flag does override a variable.
+          for a dot. An empty variable is not set. If a variable turns a setting on,
+          false in a file or a flag does turn it off again.
+        - To put a list or an object into a variable, write it in JSON, or separate its
+          items with commas or line breaks: `SERF_AGENT_TAGS=role=web,zone=a`. Commas do
+          not separate event handlers.
+        - If a variable's value has quotes around it, they are dropped, except from
+          tokens, `label` and `discover`.
 
         """;
 
