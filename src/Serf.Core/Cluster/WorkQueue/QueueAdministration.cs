@@ -326,8 +326,9 @@ internal sealed class QueueAdministration(
 
         if (WorkersOf(queue, now) is [{ } worker, ..])
         {
+            string state = queue.Delayed.Count > 0 ? " -state=waiting" : "";
             return $"queue '{name}' has a worker: remove the one: handler from {worker.Node} first. To cancel "
-                + "only its waiting jobs, use 'serf queue -clear'";
+                + $"only its waiting jobs, use 'serf queue -clear{state}'";
         }
 
         if (outdated.Obstacle is { } obstacle)

@@ -17,6 +17,9 @@ internal static class QueueText
     // Of a payload in a list of jobs.
     private const int PayloadWidthMax = 80;
 
+    // Right clocks differ by less.
+    private const long OverdueMilliseconds = 10 * TimeSpan.MillisecondsPerSecond;
+
     public static string[] JobHeading =>
         ["ID", "QUEUE", "STATE", "ATTEMPTS", "NODE", "AGE", "REASON", "PAYLOAD"];
 
@@ -73,7 +76,7 @@ internal static class QueueText
     }
 
     /// <summary>Sentences about what holds a queue up, for which its row has no room.</summary>
-    public static List<string> Notes(QueueSummary queue)
+    public static List<string> Notes(QueueSummary queue, long now)
     {
         List<string> notes = [];
         if (queue.WaitReason.Length > 0)
@@ -84,6 +87,13 @@ internal static class QueueText
         if (queue.WaitsFor.Length > 0)
         {
             notes.Add($"the oldest job of '{queue.Name}' waits for {queue.WaitsFor}");
+        }
+
+        if (queue.DelayedCount > 0 && now - queue.NextDueAt >= OverdueMilliseconds)
+        {
+            notes.Add(
+                $"a delayed job of '{queue.Name}' is overdue by this machine's clock. Either that is wrong, or "
+                + "'serf queue -state=delayed' says what the job waits for");
         }
 
         // Healthy workers may take all jobs, so that none waits for the broken one.

@@ -76,7 +76,7 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
             Hint.Write(context, "there are no queues; a one: handler or 'serf queue -create NAME' makes one");
         }
 
-        foreach (string note in queues.SelectMany(QueueText.Notes))
+        foreach (string note in queues.SelectMany(static queue => QueueText.Notes(queue, Now)))
         {
             Hint.Write(context, VisibleText.Of(note));
         }

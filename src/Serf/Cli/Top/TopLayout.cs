@@ -301,7 +301,7 @@ internal static class TopLayout
         table.End(rows[0]);
         if (!isForScript)
         {
-            AddWarnings(table, "HELD UP", list.Summaries.SelectMany(QueueText.Notes));
+            AddWarnings(table, "HELD UP", list.Summaries.SelectMany(queue => QueueText.Notes(queue, now)));
         }
 
         if (QueueText.NodeState(list) is { Length: > 0 } text)

@@ -49,6 +49,13 @@ public sealed class DelayedJobViewTests
     }
 
     [Fact]
+    public void A_job_that_stays_delayed_after_its_time_gets_a_hint()
+    {
+        Assert.Empty(QueueText.Notes(_mail, _mail.NextDueAt + 1000));
+        Assert.Contains("overdue", Assert.Single(QueueText.Notes(_mail, _mail.NextDueAt + 60_000)), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void The_age_of_a_job_counts_from_its_time()
     {
         RpcJob job = new($"{new EventId(1, 6)}", "waiting", "", 0, SentAt: Now - 7_200_000) { DueAt = Now - 5000 };
