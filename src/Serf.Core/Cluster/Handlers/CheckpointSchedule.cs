@@ -1,9 +1,10 @@
+using System;
 using System.Collections.Generic;
 
 namespace Serf.Cluster.Handlers;
 
 /// <summary>
-/// Syncs the checkpoints of handlers while events arrive (<c>docs/protocol/event-store.md#handler-progress</c>). Each
+/// Syncs the checkpoints of handlers after events and runs (<c>docs/protocol/event-store.md#handler-progress</c>). Each
 /// event moves the checkpoint of every handler, also of those that it does not concern.
 /// </summary>
 internal sealed class CheckpointSchedule(HandlerTable table, IHandlerObserver observer, IHandlerHost host)
@@ -12,23 +13,26 @@ internal sealed class CheckpointSchedule(HandlerTable table, IHandlerObserver ob
     private const int IntervalMilliseconds = 1000;
 
     private long _nextAt;
-    private bool _isWanted;
+    private long _wantedAt = long.MaxValue;
     private bool _isSyncingIdle;
 
     /// <summary>The event store has synced new records.</summary>
-    public void OnStoreSynced() => _isWanted = true;
+    public void OnStoreSynced() => _wantedAt = Math.Min(_wantedAt, host.Now);
+
+    /// <summary>A run has ended. After a long run or in a backlog, no event asks for its round.</summary>
+    public void OnRunEnded() => _wantedAt = Math.Min(_wantedAt, host.Now + IntervalMilliseconds);
 
     /// <returns>When to call this again; <see cref="long.MaxValue"/> for never.</returns>
     public long Advance()
     {
-        if (_isWanted && _nextAt <= host.Now)
+        if (Math.Max(_wantedAt, _nextAt) <= host.Now)
         {
-            _isWanted = false;
+            _wantedAt = long.MaxValue;
             _nextAt = host.Now + IntervalMilliseconds;
             BeginRound();
         }
 
-        return _isWanted ? _nextAt : long.MaxValue;
+        return Math.Max(_wantedAt, _nextAt);
     }
 
     private void BeginRound()
@@ -42,7 +46,7 @@ internal sealed class CheckpointSchedule(HandlerTable table, IHandlerObserver ob
         if (_isSyncingIdle)
         {
             idle.Clear();
-            _isWanted = true;
+            _wantedAt = host.Now;
         }
 
         if (busy.Count + idle.Count == 0)

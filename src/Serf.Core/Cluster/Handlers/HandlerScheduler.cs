@@ -828,6 +828,10 @@ internal sealed class HandlerScheduler(
 
         bool isOver = source.End(invocation, outcome, retries);
         ReadStored(queue);
+        if (!queue.TakesJobs)
+        {
+            Checkpoints.OnRunEnded();
+        }
 
         bool isBusy = outcome.IsSuccess && !isEnding && BeginsNextAtOnce(queue, source);
         if (!isBusy && !queue.TakesJobs && queue.Application is not { DefersSave: true })
