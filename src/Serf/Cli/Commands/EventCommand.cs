@@ -501,15 +501,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         selection.MentionLeft(members);
         if (!isRetry)
         {
-            PublishReply sent = _sign.Publish(client, Request(target) with { IsAwaited = true });
-            _onlyCopy.Write(context, sent.Warning);
-            _key.Record(context, sent);
-            if (_delay.HasDelay)
-            {
-                _delay.Record(context, sent);
-            }
-
-            follow.Id = sent.Id;
+            follow.Id = SendAwaited(context, client, target);
         }
 
         Failure = isRetry ? Failure : "Error waiting for event: ";
@@ -530,6 +522,26 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         return exitCode;
+    }
+
+    /// <returns>The ID of the event.</returns>
+    private string SendAwaited(CliContext context, RpcClient client, EventTarget target)
+    {
+        PublishReply sent = _sign.Publish(client, Request(target) with { IsAwaited = true });
+        _onlyCopy.Write(context, sent.Warning);
+        _key.Record(context, sent);
+        if (_delay.HasDelay)
+        {
+            _delay.Record(context, sent);
+        }
+
+        // Otherwise the wait seems to hang.
+        if (context.IsTerminal && sent.DueAt != 0)
+        {
+            context.Error.Write($"The job is delayed until {Timestamps.Text(sent.DueAt)}\n");
+        }
+
+        return sent.Id;
     }
 
     private int SendLines(CliContext context, EventTarget target)
