@@ -26,6 +26,8 @@ public sealed class JobWorldTests
                 JobCoveragePoint.AllMachinesReplaced, JobCoveragePoint.WorkersAddedLate, JobCoveragePoint.DiskFull, JobCoveragePoint.PoisonRun,
                 JobCoveragePoint.RetryRequested, JobCoveragePoint.HandlerRemoved, JobCoveragePoint.OnceTakenAfterAllVotersChanged,
                 JobCoveragePoint.JobGivenBack, JobCoveragePoint.JobRepeated, JobCoveragePoint.JobRepeatedAfterRestart,
+                JobCoveragePoint.DelayedJobSentByWrongClock, JobCoveragePoint.DelayOutlastedAllAgents,
+                JobCoveragePoint.DelayEndedBesideWrongClock, JobCoveragePoint.DelayedJobOnTimeAfterFaults,
             ],
             sight => Assert.True(campaign.Total[sight] > 0, $"{sight} was not seen"));
     }

@@ -20,8 +20,8 @@ namespace Serf.Simulation.Everything;
 
 /// <summary>
 /// The world with everything on: all workloads at once, under all faults, and then in calm. A new workload or fault
-/// needs one line here. Odd seeds have thin and long links, and every second pair of seeds has wrong clocks. Times are
-/// in seconds.
+/// needs one line here. Odd seeds have thin and long links, and every second pair of seeds has wrong clocks. Jobs have
+/// delays unless most clocks may be wrong. Times are in seconds.
 /// </summary>
 internal sealed class FullWorld(
     ulong seed, SortedDictionary<string, int> sights, ExcuseTally excuses, bool logs = false)
@@ -78,6 +78,7 @@ internal sealed class FullWorld(
         int count = 3 + random.Below(3);
         bool keepsNames = random.Below(3) == 0;
         bool hasWrongClocks = seed % 4 >= 2;
+        bool hasMostlyRightClocks = !hasWrongClocks || seed % 8 >= 6;
         SimCluster cluster = new(SimCluster.NewWorld(random.Seed(), count + SpareCount, drawsFaults: true, logs))
         {
             Sights = sights,
@@ -92,10 +93,12 @@ internal sealed class FullWorld(
             IsShortLived = random.Below(4) == 0,
         });
         WaitingWorkload waiting = new(cluster);
+        EventWorkload events = new(cluster);
+        JobWorkload jobs = new(cluster) { Delays = hasMostlyRightClocks ? 0.4 : 0 };
         List<Workload> workloads =
         [
-            new EventWorkload(cluster),
-            new JobWorkload(cluster),
+            events,
+            jobs,
             waiting,
             new OnceWorkload(cluster),
             new FileWorkload(cluster) { IsSigned = random.Below(2) == 0, HasJobs = random.Below(2) == 0 },
@@ -118,15 +121,24 @@ internal sealed class FullWorld(
             }
         }
 
+        List<Machine> badClocks = cluster.Machines;
+        if (hasWrongClocks && hasMostlyRightClocks)
+        {
+            badClocks = [.. ClockFaults.DrawMinority(cluster, [.. cluster.Machines.Take(count)], count)];
+        }
+
         if (hasWrongClocks)
         {
-            ClockFaults.Equip(cluster);
+            ClockFaults.Equip(badClocks);
         }
 
         cluster.Form(count);
         if (seed % 2 == 1)
         {
             LinkFaults.MixSpeeds(cluster);
+
+            // A reading of a clock and a claim each take a round trip, of up to 800 ms.
+            jobs.DelayChecker.LinkTime = TimeSpan.FromSeconds(1.6);
         }
 
         // Few rollouts succeed under faults, so one of each name begins before them.
@@ -143,7 +155,7 @@ internal sealed class FullWorld(
         PlannedShutdowns.Begin(cluster);
         if (hasWrongClocks)
         {
-            ClockFaults.Begin(cluster);
+            ClockFaults.Begin(cluster, badClocks);
         }
 
         cluster.Run(ChaosSeconds);

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
@@ -13,20 +14,55 @@ internal static class ClockFaults
     private const double WrongSecondsMax = 40;
 
     /// <summary>Some machines have a wrong clock from their first boot until <see cref="End"/> at the latest.</summary>
-    public static void Equip(SimCluster cluster) =>
-        cluster.Machines.FindAll(_ => cluster.Random.Below(5) == 0).ForEach(SetWrong);
+    public static void Equip(List<Machine> machines) =>
+        machines.FindAll(static machine => machine.Cluster.Random.Below(5) == 0).ForEach(SetWrong);
 
-    public static void Begin(SimCluster cluster)
+    /// <summary>Chooses the machines whose clocks may be wrong in a world with delayed jobs.</summary>
+    /// <param name="memberCount">The cluster never has fewer members.</param>
+    public static Machine[] DrawMinority(SimCluster cluster, Machine[] machines, int memberCount) =>
+        cluster.Random.Shuffled(machines)[..((memberCount - 1) / 2)];
+
+    /// <summary>The clock becomes right, or wrong by seconds or by hours.</summary>
+    public static void Jump(Machine machine)
     {
-        cluster.Repeat(cluster.Random.Between(0.05, 0.3), static agent => SetWrongForAWhile(agent.Machine));
-        cluster.Repeat(cluster.Random.Between(0.05, 0.3), static agent => Correct(agent.Machine));
-        cluster.Repeat(cluster.Random.Swarm(0.05, 0.2), agent =>
+        switch (machine.Cluster.Random.Below(4))
+        {
+            case 0:
+                Correct(machine);
+                break;
+            case 1:
+                Step(machine, (long)machine.Cluster.Random.Between(-20_000, 20_000));
+                break;
+            default:
+                SetWrong(machine);
+                break;
+        }
+    }
+
+    public static void Begin(SimCluster cluster) => Begin(cluster, cluster.Machines);
+
+    /// <param name="machines">Only their clocks go wrong.</param>
+    public static void Begin(SimCluster cluster, List<Machine> machines)
+    {
+        Repeat(cluster.Random.Between(0.05, 0.3), static agent => SetWrongForAWhile(agent.Machine));
+        Repeat(cluster.Random.Between(0.05, 0.3), static agent => Correct(agent.Machine));
+        Repeat(cluster.Random.Swarm(0.05, 0.2), agent =>
         {
             cluster.See("boot with a wrong clock");
             agent.Kill(isPowerLost: true);
             SetWrongForAWhile(agent.Machine);
             cluster.After(cluster.Random.Between(0, 8), () => cluster.Start(agent.Machine));
         });
+
+        // Fewer machines have as many faults between them.
+        void Repeat(double rate, Action<SimAgent> act) =>
+            cluster.Repeat(rate * ((double)cluster.Machines.Count / machines.Count), agent =>
+            {
+                if (machines.Contains(agent.Machine))
+                {
+                    act(agent);
+                }
+            });
     }
 
     /// <summary>The clocks that are still wrong outlast the other faults for a while.</summary>

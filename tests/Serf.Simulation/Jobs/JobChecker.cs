@@ -180,6 +180,9 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
         return null;
     }
 
+    /// <summary>There is no excuse if the job never runs.</summary>
+    public bool MustSurvive(SimJob job) => ExcuseForLoss(job) is null;
+
     private static Excuse? RiftToSender(JobTurn turn) => turn.Rifts[turn.Job.Sender.Slot];
 
     private bool MustKnowEnd(JobLife agent, SimJob job) => job.Ends.Exists(end =>

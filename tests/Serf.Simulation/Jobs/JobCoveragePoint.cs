@@ -42,6 +42,20 @@ internal enum JobCoveragePoint
     PoisonRun,
     RetryRequested,
 
+    DelayedJobSent,
+    DelayedJobSentByWrongClock,
+    DelayedJobRefused,
+    DelayedJobTaken,
+    DelayOutlastedItsSender,
+    DelayOutlastedAllAgents,
+    DelayEndedBesideWrongClock,
+
+    /// <summary>Its time came in a healthy cluster, and it had begun when the limit was over.</summary>
+    DelayedJobOnTime,
+
+    /// <summary>The same, and it was sent during the faults.</summary>
+    DelayedJobOnTimeAfterFaults,
+
     OnceStarted,
     OnceTaken,
 

@@ -41,6 +41,11 @@ internal sealed class JobRecorder
         Repeat(TimeSpan.FromSeconds(1), Disks.Look);
     }
 
+    /// <summary>A node has reported success for a job, for the first time.</summary>
+    public event Action<SimJob>? Accepted;
+
+    public event Action<SimJob, EventRejection>? Refused;
+
     public JobLinks Links { get; }
 
     public JobDisks Disks { get; }
@@ -92,29 +97,33 @@ internal sealed class JobRecorder
     /// <summary>Makes a node send a job.</summary>
     /// <param name="twin">A job of another node, whose name and payload this one gets too.</param>
     /// <param name="accepted">Runs after the node has reported success.</param>
-    public SimJob Send(SimHost host, bool coalesce, SimJob? twin = null, Action<SimJob, EventId>? accepted = null)
+    public SimJob Send(
+        SimHost host, bool coalesce, TimeSpan delay, SimJob? twin = null, Action<SimJob, EventId>? accepted = null)
     {
-        SimJob job = Add(host, twin);
-        host.Enter(() => host.Serf.SendUserEvent(
-            ByteString.FromText(SimJob.Name).Span, job.Payload, coalesce, lifetime: 0, NoteResult, _world.Now));
+        SimJob job = Add(host, twin, delay);
+        host.Enter(() => host.Serf.Send(new EventOrder(job.WireName, job.Payload, coalesce), NoteResult, _world.Now));
         return job;
 
-        void NoteResult(EventId id, EventRejection? rejection)
+        void NoteResult(EventReceipt receipt, EventRejection? rejection)
         {
             if (rejection is null)
             {
-                NoteAccepted(host, job, id);
-                _world.Schedule(TimeSpan.Zero, () => accepted?.Invoke(job, id));
+                NoteAccepted(host, job, receipt.Id);
+                _world.Schedule(TimeSpan.Zero, () => accepted?.Invoke(job, receipt.Id));
+            }
+            else
+            {
+                NoteRefused(job, rejection);
             }
         }
     }
 
     /// <summary>Records a job that a node is about to send.</summary>
     /// <param name="twin">A job whose name and payload this one gets too.</param>
-    public SimJob Add(SimHost host, SimJob? twin)
+    public SimJob Add(SimHost host, SimJob? twin, TimeSpan delay)
     {
         int payload = twin?.Number ?? _jobs.Count;
-        SimJob job = new(_jobs.Count, payload, Of(host), _world.Now);
+        SimJob job = new(_jobs.Count, payload, Of(host), _world.Now) { Delay = delay };
         _jobs.Add(job);
         _equalJobs[payload] = [.. _equalJobs.GetValueOrDefault(payload, []), job];
         _world.Report.Excuses.Count(JobExcuses.Jobs);
@@ -124,11 +133,17 @@ internal sealed class JobRecorder
     /// <summary>A node has reported success to the job's client. From now on the job must run.</summary>
     public void NoteAccepted(SimHost host, SimJob job, EventId id)
     {
-        job.AcceptedAt = Instant.Min(job.AcceptedAt, _world.Now);
         SimJob owner = _byId.GetValueOrDefault(id, job);
         host.Require(owner == job ? null : $"{job} has got the ID of {owner}");
         NoteId(job, id);
+        if (job.AcceptedAt == Instant.Never)
+        {
+            job.AcceptedAt = _world.Now;
+            Accepted?.Invoke(job);
+        }
     }
+
+    public void NoteRefused(SimJob job, EventRejection rejection) => Refused?.Invoke(job, rejection);
 
     /// <returns>Null unless a node has delivered, confirmed or run a job with this ID.</returns>
     public SimJob? Find(EventId id) => _byId.GetValueOrDefault(id);

@@ -89,7 +89,9 @@ internal sealed class JobScript
     public void Join(int slot) => _jobs.Join(Agent(slot));
 
     /// <inheritdoc cref="JobRecorder.Send"/>
-    public SimJob Send(int slot, SimJob? twin = null) => _jobs.Jobs.Send(Agent(slot), twin);
+    public SimJob Send(int slot, SimJob? twin = null) => _jobs.Jobs.Send(Agent(slot), TimeSpan.Zero, twin);
+
+    public SimJob Send(int slot, TimeSpan delay) => _jobs.Jobs.Send(Agent(slot), delay);
 
     public void Retry(int slot) => _jobs.RetryOne(Agent(slot));
 

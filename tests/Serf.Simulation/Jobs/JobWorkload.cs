@@ -15,6 +15,10 @@ namespace Serf.Simulation.Jobs;
 internal sealed class JobWorkload : Workload
 {
     private static readonly TimeSpan _longRun = TimeSpan.FromSeconds(12);
+
+    // A delay ends before the other nodes have its job, soon, during other faults, or in a healthy cluster.
+    private static readonly int[] _delayMillisecondsMax = [20, 2000, 20_000, 100_000];
+    private static readonly TimeSpan _awaitedDelayMax = TimeSpan.FromSeconds(5);
     private static readonly ByteString _name = ByteString.FromText(SimJob.Name);
 
     private readonly Dictionary<JobLease, JobTurn> _turns = [];
@@ -25,11 +29,17 @@ internal sealed class JobWorkload : Workload
     {
         Record = new JobRecorder(cluster.World);
         Checker = new JobChecker(cluster.World, Record, isGentle);
+        DelayChecker = new DelayChecker(cluster, Record, Checker);
     }
 
     public JobRecorder Record { get; }
 
     public JobChecker Checker { get; }
+
+    public DelayChecker DelayChecker { get; }
+
+    /// <inheritdoc cref="JobWorldOptions.Delays"/>
+    public double Delays { get; init; }
 
     /// <inheritdoc cref="JobWorldOptions.RunTime"/>
     public TimeSpan RunTime { get; init; } = TimeSpan.FromMilliseconds(300);
@@ -62,21 +72,45 @@ internal sealed class JobWorkload : Workload
     }
 
     public override void SendAny(SimAgent agent) =>
-        Record.Send(
-            agent.Host, coalesce: Random.Below(2) == 0, accepted: (job, id) => Accepted?.Invoke(agent, job, id));
+        Record.Send(agent.Host, coalesce: Random.Below(2) == 0, DrawDelay(), accepted: (job, id) =>
+        {
+            // The clients that wait for results have a fixed limit.
+            if (job.Delay <= _awaitedDelayMax)
+            {
+                Accepted?.Invoke(agent, job, id);
+            }
+        });
+
+    /// <returns>Zero for none.</returns>
+    public TimeSpan DrawDelay() => Random.Happens(Delays)
+        ? TimeSpan.FromMilliseconds(1 + Random.Below(_delayMillisecondsMax[Random.Below(_delayMillisecondsMax.Length)]))
+        : TimeSpan.Zero;
 
     /// <inheritdoc cref="JobRecorder.Send" path="/param"/>
-    public SimJob Send(SimAgent agent, SimJob? twin = null)
+    public SimJob Send(SimAgent agent, TimeSpan delay, SimJob? twin = null)
     {
-        SimJob job = Record.Send(agent.Host, coalesce: Random.Below(2) == 0, twin);
-        agent.Note($"sends {job}");
+        SimJob job = Record.Send(agent.Host, coalesce: Random.Below(2) == 0, delay, twin);
+        agent.Note($"sends {job}, delayed by {delay.TotalSeconds:F3}s");
         return job;
     }
+
+    /// <summary>Two nodes send equal jobs at the same time.</summary>
+    public void SendTwins(SimAgent first, SimAgent second)
+    {
+        TimeSpan delay = DrawDelay();
+        Send(second, delay, twin: Send(first, delay));
+    }
+
+    /// <returns>Null, or a delayed job that a node has. Its client may not have got an answer.</returns>
+    public string? FindDelayed() => Cluster.Agents
+        .SelectMany(agent => agent.Host.Serf.Jobs.ListDelayed(_name, countMax: 1)
+            .Select(job => $"{agent} still delays {Record.Find(job.Event)}"))
+        .FirstOrDefault();
 
     public override string? Unfinished() => Cluster.Agents
         .Where(static agent => agent.Host.Serf.JobTables != default)
         .Select(static agent => $"{agent} keeps {agent.Host.Serf.JobTables}").FirstOrDefault()
-            ?? Checker.Unrun(counts: false);
+            ?? FindDelayed() ?? Checker.Unrun(counts: false);
 
     public override string? Examine() => Checker.Unrun(counts: true);
 
@@ -118,6 +152,7 @@ internal sealed class JobWorkload : Workload
         {
             SimJob job = Record.Find(userEvent);
             agent.Note($"takes {job}, attempt {invocation.Attempt}");
+            agent.Host.Require(DelayChecker.Give(job));
             _turns[invocation.Lease!] = Checker.Give(job, agent.Host);
         }
     }
@@ -177,7 +212,7 @@ internal sealed class JobWorkload : Workload
         if (Cluster.AnyAgent() is { } second && second != first && first.Host.Serf.Swim.AliveCount > 1)
         {
             Cluster.See("equal jobs");
-            Send(second, twin: Send(first));
+            SendTwins(first, second);
         }
     }
 }

@@ -6,6 +6,7 @@ using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Faults;
 using Serf.Simulation.Once;
 
 namespace Serf.Simulation.Jobs;
@@ -29,6 +30,9 @@ internal sealed class JobWorld
     private readonly KeyedClients _keyed;
     private readonly OnceWorkload _once;
     private readonly JobTraffic _traffic;
+
+    // The machines whose clocks may be wrong.
+    private readonly Machine[] _badClocks;
 
     // Nodes that have started, and have not tried to join yet.
     private readonly HashSet<SimAgent> _loners = [];
@@ -59,7 +63,12 @@ internal sealed class JobWorld
             FailingRuns = options.FailingRuns,
             BrokenSlot = options.BrokenSlot,
             Poison = Poison,
+            Delays = options.Delays,
         };
+
+        // A late node may begin as a cluster of its own, in which its clock is no minority.
+        Machine[] members = [.. _machines[..options.FounderCount], .. _machines[options.OriginalCount..]];
+        _badClocks = options.ClockJumps == 0 ? [] : ClockFaults.DrawMinority(_cluster, members, options.FounderCount);
         _keyed = new KeyedClients(_cluster, Record);
         _traffic = new JobTraffic(world, Record);
         _cluster.Observers.Add(_traffic);
@@ -86,6 +95,7 @@ internal sealed class JobWorld
             See(JobCoveragePoint.GentleWorld);
         }
 
+        Array.ForEach(_badClocks, ClockFaults.Jump);
         foreach (Machine machine in _machines[..Options.OriginalCount])
         {
             TimeSpan wait = machine.Slot < Options.FounderCount ? _second * machine.Slot / 10 : _settling + Within(options.Chaos / 2);
@@ -105,20 +115,50 @@ internal sealed class JobWorld
         Repeat(options.Partitions, Partition);
         _world.Schedule(Within(options.Chaos), () => Send(Draw(), Options.Backlog));
         Repeat(Options.FullDisks, FillDisk);
+        Repeat(Options.ClockJumps, JumpClock);
         Repeat(Options.Retries, () => RetryOne(Draw()));
         _world.Schedule(Within(options.Chaos), RestartAll);
         _world.Schedule(Within(options.Chaos), AddWorkers);
         _world.RunUntil(_world.Now + (options.Chaos / 2) + _settling);
         Replace();
         _world.RunUntil(_world.Now + (options.Chaos / 2));
-        return Finish();
+        return RunCalm() ?? DelayInCalm() ?? Examine();
     }
 
     /// <summary>Ends all faults, and waits until all jobs have ended.</summary>
     /// <returns>Null, or what went wrong.</returns>
-    public string? Finish() => RunCalm() ?? _once.Examine();
+    public string? Finish() => RunCalm() ?? Examine();
 
     public void CallOnce(SimAgent agent) => _once.SendAny(agent);
+
+    // The clocks go on jumping, which must not keep a healthy cluster from being on time.
+    private string? DelayInCalm()
+    {
+        if (Options.Delays == 0)
+        {
+            return null;
+        }
+
+        _cluster.RunUntil(() => _jobs.DelayChecker.IsHealthy ? null : "the cluster does not stay healthy");
+        foreach (SimAgent agent in Agents.ToList())
+        {
+            _traffic.NoteWork();
+            JumpClock();
+            _jobs.Send(agent, TimeSpan.FromMilliseconds(1 + _random.Below(5000)));
+            _cluster.Run(_random.Between(0, 2));
+        }
+
+        JumpClock();
+        return RunCalm();
+    }
+
+    private void JumpClock()
+    {
+        if (_badClocks.Length > 0)
+        {
+            ClockFaults.Jump(_badClocks[_random.Below(_badClocks.Length)]);
+        }
+    }
 
     // A job kills the agent that runs it.
     private void Poison(SimAgent agent)
@@ -221,8 +261,10 @@ internal sealed class JobWorld
             }
         }
 
-        return Checker.Unrun(counts: true);
+        return null;
     }
+
+    private string? Examine() => Checker.Unrun(counts: true) ?? _once.Examine();
 
     // A node may know only members that are gone for good. Its `retry_join` names the present ones.
     private void Reconnect()
@@ -250,7 +292,7 @@ internal sealed class JobWorld
             }
         }
 
-        return _startCount > 0 ? "a node is about to start" : Checker.Unrun(counts: false);
+        return _startCount > 0 ? "a node is about to start" : _jobs.FindDelayed() ?? Checker.Unrun(counts: false);
     }
 
     private void Watch()
@@ -358,7 +400,8 @@ internal sealed class JobWorld
         for (int index = 0; index < count; index++)
         {
             bool hasKey = agent.Store is not null && _random.Below(3) == 0;
-            SimJob job = hasKey ? _keyed.Send(agent) : _jobs.Send(agent);
+            TimeSpan delay = _jobs.DrawDelay();
+            SimJob job = hasKey ? _keyed.Send(agent, delay) : _jobs.Send(agent, delay);
             job.IsPoison = _random.Happens(Options.Poison);
             See(JobCoveragePoint.JobSent);
             See(JobCoveragePoint.JobSentInGentleWorld, Options.IsGentle);
@@ -381,7 +424,7 @@ internal sealed class JobWorld
         {
             See(JobCoveragePoint.JobSentByTwo);
             See(JobCoveragePoint.JobSentByTwoApart, Record.Links.WereTroubled(first.Machine.Slot, second.Machine.Slot, _world.Now));
-            _jobs.Send(second, twin: _jobs.Send(first));
+            _jobs.SendTwins(first, second);
         }
     }
 

@@ -62,6 +62,12 @@ internal sealed record JobWorldOptions
     /// <summary>All nodes restart at once, one time.</summary>
     public bool RestartsAll { get; init; }
 
+    /// <summary>Probability that a job has a delay.</summary>
+    public double Delays { get; init; }
+
+    /// <summary>One of a minority of the clocks jumps. Some of them are wrong from the start, and stay so.</summary>
+    public double ClockJumps { get; init; }
+
     /// <returns>Null for the seed of another kind of world.</returns>
     public static SimOptions? Draw(SimRandom random, ulong seed)
     {
@@ -118,6 +124,8 @@ internal sealed record JobWorldOptions
                 Twins = random.Swarm(0.2, 1),
                 Reloads = random.Swarm(0.1, 0.5),
                 RestartsAll = random.Below(5) == 0,
+                Delays = random.Below(4) == 0 ? 0 : random.Between(0.05, 0.8),
+                ClockJumps = random.Swarm(0.05, 0.5),
             },
             SendsFail = random.Below(2) == 0,
         };
@@ -129,6 +137,7 @@ internal sealed record JobWorldOptions
         + $"backlog={Backlog} run={RunTime.TotalMilliseconds}ms long={LongRuns:F3} failing={FailingRuns:F3} "
         + $"late-workers={HasLateWorkers} broken={BrokenSlot} poison={Poison:F4} full-disks={FullDisks:F3} retries={Retries:F2} "
         + $"twins={Twins:F3} reloads={Reloads:F3} restart-all={RestartsAll} loss={world.Loss:F3} "
+        + $"delayed-items={Delays:F2} clock-jumps={ClockJumps:F2} "
         + $"delay={world.Delay:F3} cuts={world.OneWayCuts:F3} partitions={world.Partitions:F3} "
         + $"pauses={world.Pauses:F3} crashes={world.Crashes:F3} leaves={world.Leaves:F3} "
         + $"snapshots={world.HasSnapshots} ignore-old={world.IgnoresOld} sends-fail={world.SendsFail}");

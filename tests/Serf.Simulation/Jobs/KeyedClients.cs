@@ -15,29 +15,28 @@ internal sealed class KeyedClients(SimCluster cluster, JobRecorder record)
     private const int KeyCount = 4;
     private const int RequestCountMax = 4;
 
-    private static readonly ByteString _name = ByteString.FromText(SimJob.Name);
     private static readonly TimeSpan[] _pausesMax =
         [TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(15)];
 
     private SimRandom Random => cluster.Random;
 
     /// <summary>Sends a job, and sometimes a second one that differs only in its key.</summary>
-    public SimJob Send(SimAgent agent)
+    public SimJob Send(SimAgent agent, TimeSpan delay)
     {
         int key = Random.Below(KeyCount);
-        SimJob job = Begin(agent, key, twin: null);
+        SimJob job = Begin(agent, key, delay, twin: null);
         if (Random.Below(4) == 0)
         {
-            Begin(agent, key + 1, twin: job);
+            Begin(agent, key + 1, delay, twin: job);
         }
 
         return job;
     }
 
-    private SimJob Begin(SimAgent agent, int key, SimJob? twin)
+    private SimJob Begin(SimAgent agent, int key, TimeSpan delay, SimJob? twin)
     {
-        SimJob job = record.Add(agent.Host, twin);
-        job.Key = new SimKey(ByteString.FromText($"key-{key}"), job.Payload);
+        SimJob job = record.Add(agent.Host, twin, delay);
+        job.Key = new SimKey(ByteString.FromText($"key-{key}"), job.WireName, job.Payload);
         Request(agent, job, job.Key);
         RepeatLater(agent.Machine, job, RequestCountMax - 1);
         return job;
@@ -68,13 +67,14 @@ internal sealed class KeyedClients(SimCluster cluster, JobRecorder record)
     {
         agent.Note($"sends {job} with {key.Text}");
         key.NoteRequest(isEarly: agent.Host.Serf.Swim.AliveCount == 1);
-        EventOrder order = new(_name, job.Payload) { Key = key.Text };
+        EventOrder order = new(job.WireName, job.Payload) { Key = key.Text };
         agent.Host.Enter(() => agent.Host.Serf.Send(order, NoteAnswer, cluster.World.Now));
 
         void NoteAnswer(EventReceipt receipt, EventRejection? rejection)
         {
             if (rejection is not null)
             {
+                record.NoteRefused(job, rejection);
                 return;
             }
 

@@ -23,6 +23,16 @@ internal sealed class SimJob(int number, int payload, JobLife sender, Instant se
 
     public Instant SentAt { get; } = sentAt;
 
+    /// <summary>Zero for none.</summary>
+    public TimeSpan Delay { get; init; }
+
+    public ByteString WireName => Delay == TimeSpan.Zero
+        ? ByteString.FromText(Name)
+        : EventTarget.Of([], []).WithDelay(Delay).AddTo(ByteString.FromText(Name));
+
+    /// <summary>Why its agent could not delay it; null unless that has happened.</summary>
+    public string? Refusal { get; set; }
+
     /// <summary>Null unless it is sent with a key.</summary>
     public SimKey? Key { get; set; }
 
