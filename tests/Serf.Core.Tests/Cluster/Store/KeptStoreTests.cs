@@ -1,6 +1,7 @@
 using System;
 using System.Buffers.Binary;
 using System.Collections.Generic;
+using System.Globalization;
 using System.IO;
 using System.IO.Hashing;
 using System.Linq;
@@ -229,6 +230,31 @@ public class KeptStoreTests
         Assert.Equal(["0 revoke anna", "4 revoke ben"], EventsOf(store).Select(one => $"{one.Position} {Describe(one)}"));
         Assert.Equal(11, store.ListIds(0, ulong.MaxValue, enoughCount: 99).Count);
         Assert.Empty(lines);
+    }
+
+    // Release 1.24 wrote this store on 4 January 2027, and has cancelled a fifth job. The world begins 11 days later.
+    [Fact]
+    public void Delayed_jobs_keep_their_times()
+    {
+        StoreOptions limits = new() { Node = default, AgeMax = TimeSpan.FromDays(36_500) };
+        ClusterWorld world = new(52);
+        SerfHost host = world.Add("web1", store: Load("version1-delayed", new() { Limits = limits }));
+        world.Run(90);
+
+        List<JobInfo> jobs = host.Serf.Jobs.List(ByteString.FromText("mail"), phase: null, countMax: 9);
+
+        Assert.Equal(
+            [
+                ("mail distant", 2400, "2027-04-14 18:52:07.189", true),
+                ("mail hour", 1, "2027-01-04 19:52:07.062", false),
+                ("mail now", 0, "1970-01-01 00:00:00.000", false),
+                ("mail targeted", 48, "2027-01-06 18:52:07.236", false),
+            ],
+            jobs.Select(job => (Describe(job.Event), job.Event.Delay.TotalHours, TextOf(job.DueAt), job.IsDelayed))
+                .Order());
+
+        static string TextOf(long time) => DateTimeOffset.FromUnixTimeMilliseconds(time)
+            .ToString("yyyy-MM-dd HH:mm:ss.fff", CultureInfo.InvariantCulture);
     }
 
     // Release 1.19 wrote this store, beside a member of release 1.18.
