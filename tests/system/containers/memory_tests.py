@@ -1,8 +1,10 @@
 """An agent with no more memory than the Kubernetes manifests request."""
 import contextlib
+import http.client
 import json
 import re
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import yaml
@@ -32,6 +34,10 @@ MAILER = """awk '{
     fflush()
 }'"""
 
+DELAYED_COUNT = 100_000
+CLIENT_COUNT = 4
+HTTP_PORT = 7374
+
 
 def check_requests() -> None:
     for name, kind in ("cluster", "containers"), ("sidecar", "initContainers"):
@@ -57,10 +63,14 @@ def check_running() -> None:
         raise Failure(f"the sidecar has ended with code {inspect('sidecar', '.State.ExitCode')}")
 
 
-def count_open(container: str) -> int:
+def count_jobs(container: str, *states: str) -> int:
     check_running()
     queues = json.loads(podman("exec", container, "serf", "queue", "-format=json"))["queues"]
-    return sum(queue["waiting"] + queue["running"] for queue in queues)
+    return sum(queue.get(state, 0) for queue in queues for state in states)
+
+
+def count_open(container: str) -> int:
+    return count_jobs(container, "waiting", "running", "delayed")
 
 
 def is_full(payload_size: int) -> bool:
@@ -123,20 +133,24 @@ def crash_and_restart(data: Path) -> None:
     podman("exec", "sender", "serf", "wait", "-alive=2")
 
 
+def check_keeps(count: int, disk: Path) -> None:
+    """The sidecar has the jobs after a crash, and so has a new one that replaces it."""
+    crash_and_restart(disk / "first")
+    check_holds(count, "after a restart")
+
+    podman("rm", "--force", "sidecar")
+    await_failure()
+    start_sidecar(disk / "second")
+    podman("exec", "sender", "serf", "wait", "-alive=2")
+    check_holds(count, "in a new sidecar")
+
+
 def check_full_queue(payload_size: int) -> None:
-    """A sidecar holds a full queue and still handles events, also after a crash, and when a new one replaces it."""
+    """A sidecar holds a full queue and still handles events."""
     with sender_and_sidecar() as disk:
         count = fill_queue(payload_size)
         check_holds(count, "in a full queue")
-
-        crash_and_restart(disk / "first")
-        check_holds(count, "after a restart")
-
-        podman("rm", "--force", "sidecar")
-        await_failure()
-        start_sidecar(disk / "second")
-        podman("exec", "sender", "serf", "wait", "-alive=2")
-        check_holds(count, "in a new sidecar")
+        check_keeps(count, disk)
 
 
 def full_queue() -> None:
@@ -165,4 +179,28 @@ def many_retries() -> None:
         check_holds(count, "after a restart")
 
 
-TESTS = [full_queue, full_queue_2kb, full_queue_8kb, many_retries]
+def send_delayed(host: str, numbers: range) -> None:
+    """Each job has a delay of its own, between one hour and 70 days, and they are not sent in that order."""
+    with contextlib.closing(http.client.HTTPConnection(host, HTTP_PORT, timeout=TRANSFER_SECONDS)) as connection:
+        for number in numbers:
+            minutes = 60 + number * 7919 % DELAYED_COUNT
+            connection.request("POST", f"/v1/event/mail?delay={minutes}m", f"{number:060}".encode())
+            response = connection.getresponse()
+            body = response.read()
+            check(response.status == 200, f"job {number} gets the status {response.status}: {body}")
+
+
+def many_delays() -> None:
+    """Jobs with different delays share their memory as other jobs do."""
+    with sender_and_sidecar(f"-http-addr=0.0.0.0:{HTTP_PORT}") as disk:
+        podman("exec", "sender", "serf", "queue", "-create", "mail")
+        host = inspect("sender", ".NetworkSettings.Networks.test.IPAddress")
+        with ThreadPoolExecutor(CLIENT_COUNT) as pool:
+            list(pool.map(lambda first: send_delayed(host, range(first, DELAYED_COUNT, CLIENT_COUNT)),
+                          range(CLIENT_COUNT)))
+        check_holds(DELAYED_COUNT, "with different delays")
+        check_keeps(DELAYED_COUNT, disk)
+        check(count_jobs("sidecar", "delayed") == DELAYED_COUNT, "the sidecar takes some jobs for due")
+
+
+TESTS = [full_queue, full_queue_2kb, full_queue_8kb, many_retries, many_delays]

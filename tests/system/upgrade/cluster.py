@@ -32,6 +32,7 @@ class Program:
         self.records_rollouts = number >= [1, 20]
         self.runs_deploys = number >= [1, 20]
         self.limits_spare_copies = number >= [1, 21]
+        self.runs_delayed_jobs = number >= [1, 24]
 
 
 class Node(Agent):

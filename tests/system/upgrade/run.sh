@@ -25,7 +25,7 @@ for earlier; do
     rm -f "$work/old"
     cp "$earlier" "$work/old"
     chmod a+rx "$work"/*
-    for script in scenario.py invites.py kept.py names.py outdated.py; do
+    for script in scenario.py invites.py kept.py names.py outdated.py delays.py; do
         # Unquoted on purpose, for word splitting.
         (cd "$work" && HOME=$work $user python3 -Bu $script old new) || status=1
     done
