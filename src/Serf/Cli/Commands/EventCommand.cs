@@ -227,11 +227,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             CheckKey(context, isOneJob: !_stdin.Value && !isRetry && !isRollout);
         }
 
-        if (_delay.IsSet)
-        {
-            CheckDelay(context, isJob: !isRetry && !isRollout);
-        }
-
+        CheckDelay(context, isJob: !isRetry && !isRollout);
         using SigningKey? key =
             _dryRun.Value || _keep.Value ? null : _sign.Open(context, () => SharedClient(context, Failure));
         bool waits = !_stdin.Value && (isRetry || isRollout || _wait.IsSet || _follow.Value);
@@ -376,7 +372,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
     private void CheckDelay(CliContext context, bool isJob)
     {
-        if (!isJob)
+        if (_delay.IsSet && !isJob)
         {
             throw Misuse("-delay is for jobs, and cannot be used with -retry, -batch or -keep.");
         }
@@ -527,21 +523,15 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     /// <returns>The ID of the event.</returns>
     private string SendAwaited(CliContext context, RpcClient client, EventTarget target)
     {
-        PublishReply sent = _sign.Publish(client, Request(target) with { IsAwaited = true });
-        _onlyCopy.Write(context, sent.Warning);
-        _key.Record(context, sent);
-        if (_delay.HasDelay)
-        {
-            _delay.Record(context, sent);
-        }
+        string id = Publish(context, client, Request(target) with { IsAwaited = true });
 
         // Otherwise the wait seems to hang.
-        if (context.IsTerminal && sent.DueAt != 0)
+        if (context.IsTerminal && _delay.DueAt != 0)
         {
-            context.Error.Write($"The job is delayed until {Timestamps.Text(sent.DueAt)}\n");
+            context.Error.Write($"The job is delayed until {Timestamps.Text(_delay.DueAt)}\n");
         }
 
-        return sent.Id;
+        return id;
     }
 
     private int SendLines(CliContext context, EventTarget target)
@@ -659,25 +649,14 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         try
         {
-            PublishReply reply = _sign.Publish(client, request);
-            _onlyCopy.Write(context, reply.Warning);
-            _key.Record(context, reply);
-            if (_delay.HasDelay)
-            {
-                _delay.Record(context, reply);
-            }
-            else
-            {
-                _sign.WarnOfClock(context, reply);
-            }
-
+            string id = Publish(context, client, request);
             if (request.Target is { Filters.Count: > 0 } target && MemberHints.MembersOrNull(client) is { } members)
             {
                 new ClusterSelection(context, client, target).WarnOfPartialMatches(members);
             }
 
             _sign.WarnOfRefusals(context, client, request);
-            return VisibleText.Of(reply.Id);
+            return VisibleText.Of(id);
         }
         catch (RpcClientException exception)
             when (exception.Message == RpcNames.UnsupportedCommand && request.Target is null)
@@ -688,6 +667,24 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                 ? throw new RpcClientException("-print-id needs an agent of Serf.Native")
                 : Send(context, request, wantsId: false);
         }
+    }
+
+    /// <returns>The event's ID.</returns>
+    private string Publish(CliContext context, RpcClient client, EventRequest request)
+    {
+        PublishReply reply = _sign.Publish(client, request);
+        _onlyCopy.Write(context, reply.Warning);
+        _key.Record(context, reply);
+        if (_delay.HasDelay)
+        {
+            _delay.Record(context, reply);
+        }
+        else if (!request.IsAwaited)
+        {
+            _sign.WarnOfClock(context, reply);
+        }
+
+        return reply.Id;
     }
 
     private static bool IsQueue(RpcClient client, ByteString name)

@@ -135,12 +135,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             ?? parameters.Rest()
             ?? (counts is null || wait != TimeSpan.Zero ? null : new HttpError(400, "counts needs wait"))
             ?? (tail is null || wait != TimeSpan.Zero ? null : new HttpError(400, "output needs wait"));
-        EventTarget? target = error is null && nodes.Count + tags.Count > 0 ? new(nodes, tags) : null;
-        if (error is null && delay > TimeSpan.Zero)
-        {
-            target = (target ?? EventTarget.Of([], [])).WithDelay(delay);
-        }
-
+        EventTarget? target = error is null ? TargetOf(nodes, tags, delay) : null;
         ByteString name = signature?.AddTo(request.Name) ?? request.Name;
         error ??= EventKinds.RefusalOf(target?.AddTo(name) ?? name);
 
@@ -260,6 +255,10 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
 
         return json.EndObject() + "\n";
     }
+
+    /// <returns>Null for an event that is for all nodes, and at once.</returns>
+    private static EventTarget? TargetOf(List<ByteString> nodes, Tags tags, TimeSpan delay) =>
+        nodes.Count + tags.Count > 0 || delay > TimeSpan.Zero ? new EventTarget(nodes, tags).WithDelay(delay) : null;
 
     // An empty value is an error: a variable that is not set must not make the job run at once.
     private static HttpError? TakeDelay(HttpParameters parameters, out TimeSpan delay)
