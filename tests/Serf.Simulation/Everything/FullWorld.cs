@@ -124,7 +124,11 @@ internal sealed class FullWorld(
         List<Machine> badClocks = cluster.Machines;
         if (hasWrongClocks && hasMostlyRightClocks)
         {
-            badClocks = [.. ClockFaults.DrawMinority(cluster, [.. cluster.Machines.Take(count)], count)];
+            // A short-lived machine that has left is no member, so the majority must not depend on it.
+            Machine[] founders = [.. cluster.Machines.Take(count)];
+            int lastingCount = founders.Count(static machine => machine.Lifetime == NodeLifetime.Lasting);
+            badClocks = [.. ClockFaults.DrawMinority(cluster, founders, lastingCount)];
+            hasWrongClocks = badClocks.Count > 0;
         }
 
         if (hasWrongClocks)

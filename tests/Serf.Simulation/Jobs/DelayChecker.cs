@@ -41,8 +41,6 @@ internal sealed class DelayChecker : AgentObserver
     /// <summary>What the long links of a world add to the start of a job.</summary>
     public TimeSpan LinkTime { get; set; }
 
-    public bool IsHealthy => WasHealthySince(Now);
-
     private Instant Now => _cluster.World.Now;
 
     // Right clocks differ a little, and no node can tell which of them is exact.
@@ -145,11 +143,10 @@ internal sealed class DelayChecker : AgentObserver
         bool WasInTheWay(SimRun run) => run.SeenAt >= (run.Failure is null ? since : recovering);
     }
 
-    // A wrong clock is no trouble.
     private void Watch()
     {
         int count = _cluster.Agents.Count();
-        if (_cluster.World.Chaos.IsOn || _cluster.CutUntil >= Now || _cluster.Agents.Any(IsTroubled))
+        if (_cluster.World.Chaos.IsOn || _cluster.CutUntil >= Now || _cluster.Agents.Any(IsTroubled) || LacksClocks())
         {
             _troubledAt = Now;
         }
@@ -158,6 +155,14 @@ internal sealed class DelayChecker : AgentObserver
 
         bool IsTroubled(SimAgent agent) =>
             !agent.IsAvailable || agent.Host.Serf.Swim.AliveCount != count || agent.Machine.DiskFullUntil >= Now;
+    }
+
+    // A node cannot tell dead members from a cut. Until they are removed, it needs three right clocks, or half of all.
+    private bool LacksClocks()
+    {
+        int rightCount = _cluster.Agents.Count(static agent => agent.Machine.ClockError == 0);
+        int memberCount = _cluster.Machines.Count(static one => one is { LifeCount: > 0, IsDismissed: false });
+        return rightCount < 3 && rightCount * 2 < memberCount;
     }
 
     private void See(JobCoveragePoint sight, bool isSeen = true)

@@ -139,7 +139,7 @@ internal sealed class JobWorld
             return null;
         }
 
-        _cluster.RunUntil(() => _jobs.DelayChecker.IsHealthy ? null : "the cluster does not stay healthy");
+        _cluster.Run(DelayChecker.RecoveryTime.TotalSeconds);
         foreach (SimAgent agent in Agents.ToList())
         {
             _traffic.NoteWork();
