@@ -16,6 +16,8 @@ internal sealed partial class SerfNode
 {
     public KeptEvents Kept { get; }
 
+    public JobCopies JobCopies { get; }
+
     public ClientClaims Claims => field ??= new(_node);
 
     public TurnAnswer AnswerTurns(Instant now)
@@ -99,9 +101,10 @@ internal sealed partial class SerfNode
         }
     }
 
-    private HashSet<ByteString> NeededFiles()
+    private HashSet<ByteString> NeededFiles() => WithKeptFiles(_workQueue.FilesOfJobs());
+
+    private HashSet<ByteString> WithKeptFiles(HashSet<ByteString> ids)
     {
-        HashSet<ByteString> ids = _workQueue.FilesOfJobs();
         ids.UnionWith(Kept.Copies.NeededFiles());
         foreach (KeptEntry entry in Kept.Table.Entries)
         {
@@ -115,6 +118,9 @@ internal sealed partial class SerfNode
     }
 
     private List<ByteString> SpareCopies() => Kept.Copies.SpareFiles(_workQueue.FilesOfJobs());
+
+    private List<ByteString> SpareJobCopies() =>
+        JobCopies.SpareFiles(WithKeptFiles(_workQueue.FilesOfJobs(withDelays: false)));
 
     private void SendKept(ByteString wireName, byte[]? payload, Action<string?> onCompleted, Instant now) =>
         SendUserEvent(wireName.Span, payload, coalesce: false, 0, (_, rejection) => onCompleted(rejection?.Text), now);

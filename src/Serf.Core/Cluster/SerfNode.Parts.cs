@@ -26,6 +26,7 @@ internal sealed partial class SerfNode : IPartObserver
         _workQueue.OnMemberEvent(kind, member);
         Kept.Exchange.OnMemberChanged(now);
         Kept.Copies.Wake(now);
+        JobCopies.Wake(now);
         if (member.Name == Name)
         {
             Kept.Requests.Wake(now);

@@ -19,6 +19,7 @@ internal sealed partial class SerfNode
     {
         _node.MemberSigners.RememberOwn();
         _operations.Tags.SetSigners(OwnSigners.Summary, now);
+        JobCopies.Wake(now);
     }
 
     /// <summary>The entries of the members whose signers may cover more names than this node's.</summary>

@@ -194,7 +194,7 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
     private string? ExamineCopies(List<Machine> machines)
     {
         List<Machine> lasting = machines.FindAll(static one => one.Lifetime != NodeLifetime.Ephemeral);
-        int count = Math.Min(KeptCopies.HolderCountMax - cluster.Machines.Count(IsAwaited), lasting.Count);
+        int count = Math.Min(CopyHolders.CountMax - cluster.Machines.Count(IsAwaited), lasting.Count);
 
         // Nodes compare only their latest records, so one may lack the version before.
         IEnumerable<ulong> needed = machines

@@ -30,12 +30,19 @@ internal sealed class FileExchange : NodePart
     /// <inheritdoc cref="FileStore" path="/param"/>
     public FileExchange(
         NodeContext node, IMemberView members, AbsentMembers absent, PeerClient peers,
-        Func<HashSet<ByteString>> jobFiles, Predicate<ByteString> isRemembered, Func<List<ByteString>> spareCopies)
+        Func<HashSet<ByteString>> jobFiles, Predicate<ByteString> isRemembered, Func<List<ByteString>> spareCopies,
+        Predicate<ByteString> isOfDelayedJob, Func<List<ByteString>> spareJobCopies)
         : base(node)
     {
         (_members, _absent, _peers) = (members, absent, peers);
         _store = node.Effects.FileHost is { } host
-            ? new FileStore(node, host, jobFiles) { IsRemembered = isRemembered, SpareCopies = spareCopies }
+            ? new FileStore(node, host, jobFiles)
+            {
+                IsRemembered = isRemembered,
+                SpareCopies = spareCopies,
+                IsOfDelayedJob = isOfDelayedJob,
+                SpareJobCopies = spareJobCopies,
+            }
             : null;
         Server = new PieceServer(node, _store);
         Uploads = new FileUploads(_store);
@@ -63,13 +70,17 @@ internal sealed class FileExchange : NodePart
     /// <inheritdoc cref="FileStore.Discard"/>
     public void Discard(ByteString id, Instant now) => _store?.Discard(id, now);
 
+    /// <inheritdoc cref="FileStore.DiscardJobCopy"/>
+    public void DiscardJobCopy(ByteString id, Instant now) => _store?.DiscardJobCopy(id, now);
+
     /// <inheritdoc cref="FileStore.RecordSteps"/>
     public void RecordSteps(List<UserEvent> steps, Instant now) => _store?.RecordSteps(steps, now);
 
     /// <summary>The node has accepted an event with files. Handlers have not received it yet.</summary>
     public void OnEventAccepted(UserEvent userEvent, EventFiles files, Instant now)
     {
-        if (_store?.Find(files.Id) is { } set)
+        // A copy stays one when another delayed job has the same files.
+        if (_store?.Find(files.Id) is { } set && (set.IsOrigin || !userEvent.IsDelayed))
         {
             _store.RecordArrival(set, userEvent, EndOf(userEvent), now);
             if (set.IsComplete && userEvent.Sender == Node.Name)
@@ -92,9 +103,13 @@ internal sealed class FileExchange : NodePart
 
         RecordNewest(claim.Replacement);
         FileSet set = _store.Use(claim.Event.Files!.Id, now);
-        set.EventEnd = set.EventEnd == EndOf(claim.Event) ? 0 : set.EventEnd;
-        set.LikelyEnd = Math.Max(set.LikelyEnd, claim.IsForCopy ? 0 : EndOf(claim.Event));
-        _store.RecordEvent(set, claim.Event, now);
+        if (!claim.IsForJobCopy)
+        {
+            set.EventEnd = set.EventEnd == EndOf(claim.Event) ? 0 : set.EventEnd;
+            set.LikelyEnd = Math.Max(set.LikelyEnd, claim.IsForCopy ? 0 : EndOf(claim.Event));
+        }
+
+        _store.RecordClaim(set, claim, now);
         if (claim.IsForProgram && set.IsInherited)
         {
             (set.IsInherited, set.IsChecked) = (false, false);
@@ -114,7 +129,7 @@ internal sealed class FileExchange : NodePart
             return;
         }
 
-        _store.RecordEvent(set, claim.Event, now);
+        _store.RecordClaim(set, claim, now);
 
         // The handler may have changed or moved the files.
         set.IsChecked &= claim.Path is null || !claim.IsForProgram;

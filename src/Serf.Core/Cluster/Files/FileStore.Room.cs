@@ -143,7 +143,7 @@ internal sealed partial class FileStore
     public override void Advance(Instant now)
     {
         List<FileSet> ofCommands =
-            _sets.Values.Where(static set => set.Purpose == FilePurpose.Commands).ToList();
+            _sets.Values.Where(set => set.Purpose == FilePurpose.Commands && !IsJobCopy(set)).ToList();
         if (ofCommands.Exists(set => IsCommandOver(set, now)))
         {
             Drop(Unused(now).FindAll(set => IsCommandOver(set, now)));
@@ -174,7 +174,7 @@ internal sealed partial class FileStore
         && set.SentSize < set.Size && now < Instant.Max(set.OfferedAt, set.ServedAt) + _offerTime;
 
     private bool IsCommandOver(FileSet set, Instant now) =>
-        set is { Purpose: FilePurpose.Commands, Claims.Count: 0 } && !_held.Contains(set.Id)
+        set is { Purpose: FilePurpose.Commands, Claims.Count: 0 } && !_held.Contains(set.Id) && !IsJobCopy(set)
         && now >= set.AwaitedUntil && now >= Instant.Max(set.CommandAt, set.ServedAt) + _offerTime;
 
     private void DropSoon(FileSet set, Instant now)
@@ -231,6 +231,12 @@ internal sealed partial class FileStore
     /// <returns>Null, or why the files do not fit. Nothing is dropped then.</returns>
     private string? MakeRoom(FileSet set, FileManifest manifest, long diskRoom, Instant now)
     {
+        bool isForHolder = IsOnlyForHolder(set, now);
+        if (isForHolder && !HasRoomForJobCopy(set))
+        {
+            return $"no room for {manifest}: copies for delayed jobs fill half of file_store_size";
+        }
+
         long storeRoom = host.SizeMax;
         diskRoom += set.PresentSize;
         foreach (FileSet other in _sets.Values)
@@ -244,12 +250,17 @@ internal sealed partial class FileStore
         long storeLack = set.IsComplete ? 0 : manifest.Size - storeRoom;
         long diskLack = diskNeed - diskRoom;
         long lack = set is { IsComplete: true, CopyCount: 0 } ? 0 : Math.Max(storeLack, diskLack);
-        List<FileSet> spare =
-            lack <= 0 ? [] : Spare(isForRun: set.Claims.Count > 0, now).FindAll(other => other != set);
+        bool isForRun = set.Claims.Count > 0 && !isForHolder;
+        List<FileSet> spare = lack <= 0 ? [] : Spare(isForRun, now).FindAll(other => other != set);
         int unneededCount = spare.Count;
         if (set.IsOfOwnVersion && RoomOf(spare) < lack)
         {
-            spare.AddRange(IdleSpareCopies(now).FindAll(other => other != set && !spare.Contains(other)));
+            spare.AddRange(IdleAmong(SpareCopies(), now).FindAll(other => other != set && !spare.Contains(other)));
+        }
+
+        if (!isForHolder && RoomOf(spare) < lack)
+        {
+            spare.AddRange(IdleAmong(SpareJobCopies(), now).Except([set, .. spare]).Where(IsJobCopy));
         }
 
         (int count, long freed) = (0, 0);
@@ -305,8 +316,8 @@ internal sealed partial class FileStore
     private static bool IsIdle(FileSet set, ulong firstNeeded, Instant now) => set.Claims.Count == 0
         && set.Checking is null && set.EventEnd <= firstNeeded && now >= set.UploadEnd && !IsOnlyCopy(set, now);
 
-    private List<FileSet> IdleSpareCopies(Instant now) =>
-        [.. SpareCopies().Select(Find).OfType<FileSet>().Where(set => IsIdle(set, host.FirstNeeded, now))];
+    private List<FileSet> IdleAmong(List<ByteString> ids, Instant now) =>
+        [.. ids.Select(Find).OfType<FileSet>().Where(set => IsIdle(set, host.FirstNeeded, now))];
 
     private List<FileSet> Unused(Instant now) => Spare(isForRun: false, now).FindAll(set => !_held.Contains(set.Id));
 

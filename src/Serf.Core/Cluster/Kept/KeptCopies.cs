@@ -11,35 +11,25 @@ namespace Serf.Cluster.Kept;
 
 /// <summary>
 /// Decides which files of kept versions this node holds, and fetches them, so that they outlive the nodes that run them
-/// (<c>docs/protocol/kept.md#files</c>). Each node decides alone, by rendezvous hashing over the lasting members.
+/// (<c>docs/protocol/kept.md#files</c>).
 /// </summary>
 /// <param name="mayHaveStore">False for a member that is known to have no event store.</param>
 internal sealed class KeptCopies(
     NodeContext node, IMemberView members, KeptTable table, FileExchange files, Predicate<ClusterMember> mayHaveStore)
     : NodePart(node)
 {
-    public const int HolderCountMax = 3;
-
-    // Members change in bursts.
-    private static readonly TimeSpan _settleTime = TimeSpan.FromSeconds(1);
-
     // A fetch goes on for minutes if a member is down, but a live holder answers sooner than this.
     private static readonly TimeSpan _searchTime = TimeSpan.FromSeconds(4);
 
-    // After a fetch that has failed, as when no live member has the files or this node has no room.
-    private static readonly Backoff _backoff = new(TimeSpan.FromSeconds(10), TimeSpan.FromHours(1));
-
-    // A copy must not take the room back while the deploy for which it was dropped goes on.
-    private static readonly TimeSpan _pauseAfterDrop = TimeSpan.FromHours(1);
-
-    private readonly List<Copy> _copies = [];
+    private readonly CopyHolders _holders = new(node, members, mayHaveStore);
+    private readonly List<HeldCopy> _copies = [];
 
     /// <summary>The table or the members have changed.</summary>
     public void Wake(Instant now)
     {
         if (table.Entries.Count > 0)
         {
-            DueAt = Instant.Min(DueAt, now + _settleTime);
+            DueAt = Instant.Min(DueAt, now + CopyHolders.SettleTime);
         }
     }
 
@@ -58,16 +48,16 @@ internal sealed class KeptCopies(
             return;
         }
 
-        Copy copy = Use(record);
-        if (!copy.Fetch.IsRunning && now >= copy.FailedAt + _backoff.DelayAfter(0))
+        HeldCopy copy = Use(record);
+        if (!copy.IsRunning && now >= copy.FailedAt + HeldCopy.ShortestPause)
         {
-            Fetch(copy, now);
+            Fetch(copy, record, now);
         }
     }
 
     /// <summary>A fetch has just begun, and no member has answered yet. A client waits for that.</summary>
     public bool IsSearching(Instant now) => _copies.Exists(
-        one => one.Fetch.IsRunning && now < one.BegunAt + _searchTime && files.ManifestOf(one.Id) is null);
+        one => one.IsRunning && now < one.BegunAt + _searchTime && files.ManifestOf(one.Id) is null);
 
     /// <inheritdoc cref="KeptStatus.LacksFiles"/>
     public bool LacksFiles(KeptEntry entry, List<KeptNode> nodes)
@@ -95,7 +85,7 @@ internal sealed class KeptCopies(
         }
 
         // The agent through which the files were sent keeps them too.
-        List<Candidate> holders = HoldersOf(record, record);
+        List<Holder> holders = HoldersOf(record, record);
         if (files.Has(kept.Id))
         {
             holders.Add(new(Node.Name, Node.Tags));
@@ -130,10 +120,10 @@ internal sealed class KeptCopies(
         DueAt = Instant.Never;
         DiscardForbidden(now);
         List<UserEvent> versions = Needed().FindAll(one => Allows(one, Node.Tags));
-        foreach (Copy outdated in _copies.FindAll(copy => !versions.Exists(one => one.Files!.Id == copy.Id)))
+        foreach (HeldCopy outdated in _copies.FindAll(copy => !versions.Exists(one => one.Files!.Id == copy.Id)))
         {
             _copies.Remove(outdated);
-            outdated.Fetch.Cancel();
+            outdated.Cancel();
         }
 
         foreach (UserEvent version in versions)
@@ -143,21 +133,19 @@ internal sealed class KeptCopies(
                 continue;
             }
 
-            Copy copy = Use(version);
-            if (copy.Fetch.IsRunning)
+            HeldCopy copy = Use(version);
+            if (copy.IsRunning)
             {
                 continue;
             }
 
-            Instant retryAt = copy.FailedAt + _backoff.DelayAfter(Math.Max(copy.FailureCount - 1, 0));
-            retryAt = Instant.Max(retryAt, files.SpareDroppedAt + _pauseAfterDrop);
-            if (retryAt <= now)
+            if (copy.RetryAt <= now)
             {
-                Fetch(copy, now);
+                Fetch(copy, version, now);
             }
             else
             {
-                DueAt = Instant.Min(DueAt, retryAt);
+                DueAt = Instant.Min(DueAt, copy.RetryAt);
             }
         }
     }
@@ -170,7 +158,7 @@ internal sealed class KeptCopies(
 
     // This node has the files, or is getting them from a member.
     private bool HasSource(ByteString id) => files.Has(id)
-        || (files.ManifestOf(id) is not null && _copies.Exists(one => one.Id == id && one.Fetch.IsRunning));
+        || (files.ManifestOf(id) is not null && _copies.Exists(one => one.Id == id && one.IsRunning));
 
     private bool HasRun(UserEvent version) => table.Find(version.Name)!.Content == ContentHash.OfVersion(version);
 
@@ -216,85 +204,40 @@ internal sealed class KeptCopies(
     private bool IsHolder(UserEvent version) =>
         HoldersOf(version, table.Find(version.Name)!.Record!).Exists(one => one.Name == Node.Name);
 
-    // Selected nodes come last, because they have the kept version anyway.
-    private List<Candidate> HoldersOf(UserEvent version, UserEvent kept)
+    private List<Holder> HoldersOf(UserEvent version, UserEvent kept)
     {
-        List<Candidate> lasting = members.FindOthers(MayHold).ConvertAll<Candidate>(one => new(one.Name, one.Tags));
-        if (Node.Options.Lifetime != NodeLifetime.Ephemeral)
-        {
-            lasting.Add(new(Node.Name, Node.Tags));
-        }
+        // A holder that reboots keeps its place.
+        List<Holder> lasting = _holders.Candidates(
+            static one => one.Release.RunsDeploys && (one.Status == MemberStatus.Alive || one.IsExpected));
 
         // A deploy without a filter may carry what is meant only for servers.
-        lasting.RemoveAll(one => version.IsDeploy && CommandsTag.RunsNone(one.Tags));
-        return
-        [
-            .. lasting.OrderBy(one => kept.Suits(one.Tags))
-                .ThenBy(one => EventId.Of(0, kept.Name.Span, one.Name.Span).Mixed)
-                .Where(one => Allows(version, one.Tags)).Take(HolderCountMax),
-        ];
+        lasting.RemoveAll(one => (version.IsDeploy && CommandsTag.RunsNone(one.Tags)) || !Allows(version, one.Tags));
+
+        // Selected nodes come last, because they have the kept version anyway.
+        return CopyHolders.Choose(lasting, kept.Name, one => !kept.Suits(one.Tags));
     }
 
-    private bool MayHold(ClusterMember member)
-    {
-        if (!member.Release.RunsDeploys || member.Info.Lifetime == NodeLifetime.Ephemeral)
-        {
-            return false;
-        }
-
-        // It has no place for files.
-        if (!mayHaveStore(member) || EmbeddedTag.IsIn(member.Tags))
-        {
-            return false;
-        }
-
-        // A holder that reboots keeps its place.
-        return member.Status == MemberStatus.Alive || member.IsExpected;
-    }
-
-    private Copy Use(UserEvent record)
+    private HeldCopy Use(UserEvent record)
     {
         if (_copies.Find(one => one.Id == record.Files!.Id) is not { } copy)
         {
-            copy = new Copy(record, new KeptFetch(Node, files));
+            copy = new HeldCopy(Node, files, record.Files!.Id);
             _copies.Add(copy);
         }
 
         return copy;
     }
 
-    private void Fetch(Copy copy, Instant now)
-    {
-        copy.BegunAt = now;
-        copy.Fetch.Begin(copy.Record, (error, at) => Fetched(copy, error, at));
-    }
+    private void Fetch(HeldCopy copy, UserEvent record, Instant now) =>
+        copy.Fetch(record, (error, at) => Fetched(record, error, at), now);
 
-    private void Fetched(Copy copy, string? error, Instant now)
+    private void Fetched(UserEvent record, string? error, Instant now)
     {
         if (error is not null)
         {
-            string version = $"{copy.Record.Name} {KeptEntry.LabelOf(copy.Record)}";
+            string version = $"{record.Name} {KeptEntry.LabelOf(record)}";
             Node.Log.Write(LogLevel.Warn, $"serf: Cannot hold a copy of the files of {version}: {error}");
-            copy.FailureCount++;
-            copy.FailedAt = now;
             Wake(now);
         }
-    }
-
-    private sealed record Candidate(ByteString Name, Tags Tags);
-
-    private sealed class Copy(UserEvent record, KeptFetch fetch)
-    {
-        public UserEvent Record => record;
-
-        public ByteString Id => record.Files!.Id;
-
-        public KeptFetch Fetch => fetch;
-
-        public Instant BegunAt { get; set; }
-
-        public int FailureCount { get; set; }
-
-        public Instant FailedAt { get; set; } = Instant.LongAgo;
     }
 }

@@ -14,7 +14,7 @@ namespace Serf.Cluster.WorkQueue;
 /// <param name="awaitsQueues">The node is about to learn which names are queues.</param>
 internal sealed class DelayedSender(
     NodeContext node, JobTable table, QueuePeers peers, WorkerRegistry registry, JobMarker marker,
-    UserEventProcessor events, KeyedSender keyed, Func<bool> awaitsQueues)
+    UserEventProcessor events, KeyedSender keyed, Func<bool> awaitsQueues, Predicate<UserEvent> hasOtherHolder)
     : NodePart(node)
 {
     // Members answer much sooner, unless they are cut off.
@@ -199,9 +199,9 @@ internal sealed class DelayedSender(
             warnings.Add($"only one: handlers get a delayed job, so the user:{job.Name} handlers do not run for it");
         }
 
-        if (job.Files is not null)
+        if (job.Files is not null && !hasOtherHolder(job))
         {
-            warnings.Add("its files stay only on this node until it runs");
+            warnings.Add("its files stay only on this node, because no other live member may hold a copy");
         }
 
         return warnings.Count == 0 ? null : VisibleText.Of(string.Join("; ", warnings));

@@ -32,6 +32,8 @@ internal sealed partial class JobTable(long room)
     /// <summary>The sum of <see cref="DelayedJobs.Count"/>.</summary>
     public int DelayedCount { get; private set; }
 
+    public DelayedFiles DelayedFiles { get; } = new();
+
     public CompletionIndex Completions { get; } = new(room / 32);
 
     /// <summary>Built at its first use, so that a node whose senders have no keys does not pay for it.</summary>
@@ -87,12 +89,14 @@ internal sealed partial class JobTable(long room)
         .Concat(queue.Waiting?.Copies.Select(static copy => copy.Event) ?? []));
 
     /// <summary>The IDs of the files that open jobs have.</summary>
-    public HashSet<ByteString> FileIds()
+    /// <param name="withDelays">False leaves out the jobs that were sent with a delay.</param>
+    public HashSet<ByteString> FileIds(bool withDelays = true)
     {
         HashSet<ByteString> ids = new(ByteString.Comparer);
         foreach (JobQueue queue in Queues.FindAll(static one => one.IsDeclared))
         {
-            ids.UnionWith(queue.WithFiles.Select(static job => job.Files!.Id));
+            ids.UnionWith(queue.WithFiles.Where(job => withDelays || !job.HasDelay)
+                .Select(static job => job.Files!.Id));
         }
 
         return ids;
@@ -366,7 +370,7 @@ internal sealed partial class JobTable(long room)
     }
 
     // What saves other parts a search through all jobs.
-    private static void Index(Job job, bool isAdded, bool moves)
+    private void Index(Job job, bool isAdded, bool moves)
     {
         JobQueue queue = job.Queue;
         bool isFailed = job.State.Phase == JobPhase.Failed;
@@ -378,6 +382,18 @@ internal sealed partial class JobTable(long room)
         if (moves && !isFailed && job.Files is not null)
         {
             Place(queue.WithFiles, job, isAdded);
+        }
+
+        if (moves && job is { HasDelay: true, Files: not null })
+        {
+            if (isAdded)
+            {
+                DelayedFiles.Add(job);
+            }
+            else
+            {
+                DelayedFiles.Remove(job);
+            }
         }
 
         if (isFailed && isAdded)

@@ -206,7 +206,7 @@ public sealed class DelayCombinationTests
         _mail.Run(5);
         _mail.Sender.Files.Capacity = 0;
 
-        Assert.Equal("its files stay only on this node until it runs", job.Receipt.Warning);
+        Assert.Null(job.Receipt.Warning);
         _mail.AssertPunctual(job);
         Assert.Equal((true, false), (_mail.Worker.Files.HasWhole(files), _mail.Sender.Files.Has(unused.Id)));
     }

@@ -1,0 +1,47 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Files;
+
+// The copies that a holder has for delayed jobs (docs/protocol/queue.md#files-of-delayed-jobs). They are marked like
+// the files of a command, so they go with their last job also after a restart, unless an event has had them too.
+internal sealed partial class FileStore
+{
+    public Predicate<ByteString> IsOfDelayedJob { get; init; } = static _ => false;
+
+    /// <summary>The IDs of the copies that give way to runs and uploads, in that order.</summary>
+    public Func<List<ByteString>> SpareJobCopies { get; init; } = static () => [];
+
+    /// <summary>A claim begins or ends.</summary>
+    public void RecordClaim(FileSet set, FileClaim claim, Instant now)
+    {
+        if (!claim.IsForJobCopy)
+        {
+            RecordEvent(set, claim.Event, now);
+        }
+        else if (set.Purpose == FilePurpose.None)
+        {
+            SetPurpose(set, FilePurpose.Commands);
+        }
+    }
+
+    /// <summary>The last delayed job with these files has ended. They go soon if they are only a copy.</summary>
+    public void DiscardJobCopy(ByteString id, Instant now)
+    {
+        if (Find(id) is { Purpose: FilePurpose.Commands } set)
+        {
+            Discard(set.Id, now);
+        }
+    }
+
+    private static bool IsOnlyForHolder(FileSet set, Instant now) =>
+        now >= set.UploadEnd && set.Claims.Count > 0 && set.Claims.TrueForAll(static claim => claim.IsForJobCopy);
+
+    private bool IsJobCopy(FileSet set) => set.Purpose == FilePurpose.Commands && IsOfDelayedJob(set.Id);
+
+    // Copies whose sender is gone do not give way, so they must leave room for the node's own work.
+    private bool HasRoomForJobCopy(FileSet set) =>
+        RoomOf(_sets.Values.Where(other => other != set && IsJobCopy(other))) < host.SizeMax / 2;
+}

@@ -1,0 +1,228 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Files;
+using Serf.Cluster.Members;
+using Serf.Cluster.Signing;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Cluster.Kept;
+
+/// <summary>
+/// Decides which files of delayed jobs this node holds, and fetches them, so that they outlive their sender
+/// (<c>docs/protocol/queue.md#files-of-delayed-jobs</c>). It fetches one at a time, so that runs can fetch too.
+/// </summary>
+internal sealed class JobCopies(NodeContext node, CopyHolders holders, DelayedFiles delayed, FileExchange files)
+    : NodePart(node)
+{
+    // Thousands of jobs can have files, and the node has other work too.
+    private const int StepCountMax = 128;
+    private static readonly TimeSpan _stepInterval = TimeSpan.FromMilliseconds(10);
+
+    // The copy that is being fetched, and those that have failed.
+    private readonly Dictionary<ByteString, HeldCopy> _copies = new(ByteString.Comparer);
+
+    // The rest of a review of all jobs.
+    private readonly Queue<EventId> _unreviewed = new();
+    private Instant _reviewAt = Instant.Never;
+    private Instant _retryAt = Instant.Never;
+    private Instant _stepAt = Instant.LongAgo;
+    private HeldCopy? _fetching;
+
+    public override Instant Deadline
+    {
+        get
+        {
+            if (delayed.Released.Count > 0)
+            {
+                return Instant.LongAgo;
+            }
+
+            if (_fetching is not null)
+            {
+                return Instant.Never;
+            }
+
+            return delayed.Added.Count > 0 || _unreviewed.Count > 0 ? _stepAt : _reviewAt;
+        }
+    }
+
+    /// <summary>The jobs that this node has considered holding the files of.</summary>
+    public long VisitCount { get; private set; }
+
+    /// <summary>The members or the signers have changed.</summary>
+    public void Wake(Instant now)
+    {
+        if (delayed.Jobs.Count > 0)
+        {
+            _reviewAt = Instant.Min(_reviewAt, now + CopyHolders.SettleTime);
+        }
+    }
+
+    /// <summary>Whether a member would fetch the files of a job that this node sends.</summary>
+    public bool HasOtherHolder(UserEvent job) =>
+        Candidates().Exists(one => one.Member is not null && MayHold(one, job));
+
+    /// <param name="needed">The files that stay for other reasons.</param>
+    /// <returns>The IDs of the files that give way to others, those of the latest jobs first.</returns>
+    public List<ByteString> SpareFiles(HashSet<ByteString> needed)
+    {
+        // Without the sender, this copy may be the last.
+        HashSet<uint> senders = [.. Candidates().Where(static one => one.Member is not null).Select(HashOf)];
+        needed.UnionWith(delayed.Jobs.Where(job => !job.Queue.Delayed.Contains(job) || !senders.Contains(job.Sender))
+            .Select(static job => job.Files!.Id));
+        return
+        [
+            .. delayed.Jobs.OrderByDescending(static job => job.DueAt).Select(static job => job.Files!.Id)
+                .Where(id => !needed.Contains(id)).Distinct(),
+        ];
+    }
+
+    public override void Advance(Instant now)
+    {
+        while (delayed.Released.TryDequeue(out ByteString id))
+        {
+            Release(id, now);
+        }
+
+        if (_unreviewed.Count == 0 && _reviewAt <= now)
+        {
+            _reviewAt = Instant.Never;
+            foreach (Job job in delayed.Jobs)
+            {
+                _unreviewed.Enqueue(job.Id);
+            }
+        }
+
+        List<Holder> candidates = Candidates();
+        for (int count = 0; count < StepCountMax && _fetching is null && TryTakeNext(out Job? job); count++)
+        {
+            if (job is not null)
+            {
+                Review(job, candidates, now);
+            }
+        }
+
+        _stepAt = now + _stepInterval;
+        if (_unreviewed.Count == 0 && _retryAt != Instant.Never)
+        {
+            // Copies that have failed at different times share a review.
+            _reviewAt = Instant.Min(_reviewAt, Instant.Max(_retryAt, now + HeldCopy.ShortestPause));
+            _retryAt = Instant.Never;
+        }
+    }
+
+    public override void Verify() => Invariant.Holds(
+        _copies.Values.All(copy => copy.IsRunning == (copy == _fetching)), "copies are fetched one at a time");
+
+    private static uint HashOf(Holder holder) => EventOrigin.HashOf(holder.Name.Span);
+
+    private static bool IsSender(Holder holder, UserEvent job) => HashOf(holder) == job.Origin.Sender;
+
+    // A holder that is down loses its place, because a machine that was replaced may be expected back for long.
+    private List<Holder> Candidates() =>
+        holders.Candidates(static one => one is { Status: MemberStatus.Alive, Release.RunsDelayedJobs: true });
+
+    /// <param name="job">Null if it has ended meanwhile.</param>
+    private bool TryTakeNext(out Job? job)
+    {
+        // A new job has only one copy, so it comes first.
+        job = delayed.Added.Min;
+        if (job is not null)
+        {
+            delayed.Added.Remove(job);
+            return true;
+        }
+
+        if (!_unreviewed.TryDequeue(out EventId id))
+        {
+            return false;
+        }
+
+        job = delayed.Jobs.Find(id);
+        return true;
+    }
+
+    private void Review(Job job, List<Holder> candidates, Instant now)
+    {
+        VisitCount++;
+        ByteString id = job.Files!.Id;
+        if (!Node.IsAlive || Node.Effects.FileHost is null || job.State.Phase == JobPhase.Failed || files.Has(id))
+        {
+            return;
+        }
+
+        UserEvent sent = job.Event;
+        List<Holder> chosen =
+            CopyHolders.Choose(candidates.Where(one => MayHold(one, sent)), id, one => IsSender(one, sent));
+        if (!chosen.Exists(static one => one.Member is null) || !Accepts(sent))
+        {
+            return;
+        }
+
+        HeldCopy copy = _copies.GetValueOrDefault(id) ?? new HeldCopy(Node, files, id);
+        if (now < copy.RetryAt)
+        {
+            _retryAt = Instant.Min(_retryAt, copy.RetryAt);
+            return;
+        }
+
+        _fetching = _copies[id] = copy;
+        copy.Fetch(sent, (error, at) => Fetched(copy, sent, error, at), now);
+    }
+
+    // The files reach only their sender, and the nodes that could get them by running the job.
+    private bool MayHold(Holder holder, UserEvent job)
+    {
+        if (!IsSender(holder, job) && job.Target?.Selects(holder.Name, holder.Tags) == false)
+        {
+            return false;
+        }
+
+        Signers? signers =
+            holder.Member is null ? Node.MemberSigners.Own : Node.MemberSigners.Of(holder.Member.Signers);
+        if (signers is not null)
+        {
+            return signers.RejectionOfKey(job.Name, job.Signature) is null;
+        }
+
+        return job.Signature is not null || !Node.MemberSigners.IsProtectedOn(holder.Member!.Signers, job.Name);
+    }
+
+    // Of the members, only the keys are known. This node checks the signature itself, but its clock may be wrong.
+    private bool Accepts(UserEvent job) =>
+        Node.Effects.Gate?.Review(job, Node.WallTime) is null or { Rejection: null } or { IsInDoubt: true };
+
+    private void Fetched(HeldCopy copy, UserEvent job, string? error, Instant now)
+    {
+        (_fetching, _stepAt) = (null, now);
+        if (error is null)
+        {
+            _copies.Remove(copy.Id);
+            return;
+        }
+
+        Node.ThrottledLog.Write(
+            now, LogLevel.Warn, $"serf: Cannot hold a copy of the files of delayed job {job.Id}: {error}");
+        _reviewAt = Instant.Min(_reviewAt, copy.RetryAt);
+    }
+
+    private void Release(ByteString id, Instant now)
+    {
+        // The job has only changed its state, or another has the same files.
+        if (delayed.Contains(id))
+        {
+            return;
+        }
+
+        if (_copies.Remove(id, out HeldCopy? copy) && copy == _fetching)
+        {
+            copy.Cancel();
+            _fetching = null;
+        }
+
+        files.DiscardJobCopy(id, now);
+    }
+}
