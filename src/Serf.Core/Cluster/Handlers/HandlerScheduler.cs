@@ -444,6 +444,7 @@ internal sealed class HandlerScheduler(
         }
 
         GiveBackRemovedFetches();
+        SkipReplacedFetches();
         long next = Math.Min(ShareJobs(), Records.Advance());
         next = Math.Min(next, Commands.EndMigrationWaits());
         next = Math.Min(next, Checkpoints.Advance());
@@ -784,6 +785,14 @@ internal sealed class HandlerScheduler(
             HandlerInvocation invocation = EndWait(queue);
             GiveBack(queue, invocation);
             ActivateNext(queue, invocation);
+        }
+    }
+
+    private void SkipReplacedFetches()
+    {
+        while (FindFetch(KeptRuns.HoldsUpLaterRollout) is { } queue)
+        {
+            Complete(queue, EndWait(queue), KeptRuns.Replaced);
         }
     }
 
