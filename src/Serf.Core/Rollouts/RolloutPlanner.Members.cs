@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
@@ -116,12 +117,9 @@ internal sealed partial class RolloutPlanner
         unmatched.ForEach(one => one.Stage = CanRun(one.Member) ? ServerStage.Unmatched : ServerStage.Done);
 
         List<ServerProgress> down = _options.IsCommand || _options.Keeps ? Rest.FindAll(HasGoneDown) : [];
-        string what = _options.Keeps ? "batch" : "command";
-        Warn($"these members have failed or left, get no {what}, and count as failed", NamesOf(down));
-        foreach (ServerProgress server in down)
+        if (down.Count > 0 && !TryLeaveToRecord(down))
         {
-            server.Stage = ServerStage.Done;
-            Outcome.Add(server.Name, new(RunState.NotRun, []));
+            FailDown(down);
         }
 
         Rest.FindAll(one => !HasGoneDown(one)).ForEach(one => one.Member = CurrentOf(one)!.Value);
@@ -129,6 +127,52 @@ internal sealed partial class RolloutPlanner
         if (_options.ReachesDown)
         {
             PostponeDown();
+        }
+    }
+
+    // They count like servers that were down at the start. If they return in time, they are included again.
+    private bool TryLeaveToRecord(List<ServerProgress> down)
+    {
+        // No record follows a command, or a rollout to named nodes.
+        if (!_options.Keeps || _selection.Target.Nodes.Count > 0)
+        {
+            return false;
+        }
+
+        // The others are too few for -expect, so the rollout must not take them for nothing.
+        int aliveCount =
+            _servers.Where(one => one.TakesPart && one.Stage != ServerStage.Gone && !down.Contains(one)).Count;
+        int spare = SpareOf(downCount: 0, aliveCount, _options.Expectation);
+        if (spare < 0)
+        {
+            return false;
+        }
+
+        // With so many servers down, it would not have started.
+        if (_options.KeptExpectation is { } guard && AreTooManyDown(MissingServers().Count, aliveCount, guard))
+        {
+            return false;
+        }
+
+        Warn("these members have gone down, and get the kept version when they return", NamesOf(down));
+        down.ForEach(static one => one.Stage = ServerStage.Outside);
+        _rule.SpareCount = Math.Min(_rule.SpareCount, spare);
+        if (_options.FailureCountMax is null)
+        {
+            _rule.FailureCountMax = _rule.SpareCount;
+        }
+
+        return true;
+    }
+
+    private void FailDown(List<ServerProgress> down)
+    {
+        string what = _options.Keeps ? "batch" : "command";
+        Warn($"these members have failed or left, get no {what}, and count as failed", NamesOf(down));
+        foreach (ServerProgress server in down)
+        {
+            server.Stage = ServerStage.Done;
+            Outcome.Add(server.Name, new(RunState.NotRun, []));
         }
     }
 

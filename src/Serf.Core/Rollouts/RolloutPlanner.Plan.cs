@@ -28,6 +28,13 @@ internal sealed partial class RolloutPlanner
     // Such a node may be out of service already, and the others may be all that still serve.
     private static bool GoesFirst(ServerProgress server) => server.Rank < ServerRank.OnTrial;
 
+    private static int CountedOf(int downCount, int aliveCount, Expectation expectation) =>
+        aliveCount + (expectation.IsOfLiving ? 0 : downCount);
+
+    /// <returns>How many of the live nodes may fail.</returns>
+    private static int SpareOf(int downCount, int aliveCount, Expectation expectation) =>
+        aliveCount - expectation.NeededOf(CountedOf(downCount, aliveCount, expectation));
+
     private bool CanRun(RpcMember one) => IsAlive(one) && _selection.MayHaveHandler(one);
 
     // The client's own node goes alone. A run may restart its agent, and the client could not follow others meanwhile.
@@ -73,7 +80,7 @@ internal sealed partial class RolloutPlanner
         NoteClaims();
         Order();
         List<RpcMember> down = RestMembers.FindAll(static member => !IsAlive(member));
-        Enroll(down, selected);
+        Enroll(down);
         SpareRest();
         yield return Do(TakeLateResults());
         down.RemoveAll(member => Outcome.Reports.ContainsKey(NameOf(member)));
@@ -104,7 +111,7 @@ internal sealed partial class RolloutPlanner
         return alive.FindAll(member => !_turn.IsUnprepared(member));
     }
 
-    private void Enroll(List<RpcMember> down, List<RpcMember> selected)
+    private void Enroll(List<RpcMember> down)
     {
         List<RpcMember> left = Register(RestMembers);
         int aliveCount = RestMembers.Count(CanRun);
@@ -115,15 +122,7 @@ internal sealed partial class RolloutPlanner
 
         if (_options.KeptExpectation is { } expectation)
         {
-            missing = selected.FindAll(one => !IsAlive(one) && _selection.IsRequired(one)).ConvertAll(NameOf);
-
-            // A server that is down for another reason must not keep the others on a bad version.
-            if (_options.IsRollback)
-            {
-                missing = missing.FindAll(NamesOf(_rule.TakenAndAbsent).Contains);
-            }
-
-            _ = CheckDown(missing, aliveCount, expectation);
+            _ = CheckDown(MissingServers(), aliveCount, expectation);
         }
 
         if (_options is { Keeps: true, Expectation.IsShare: false } && spare < 0)
@@ -281,14 +280,26 @@ internal sealed partial class RolloutPlanner
         return left;
     }
 
-    /// <summary>Nodes that are cut off together would all run the event together when they are back.</summary>
-    /// <returns>How many of the live nodes may fail.</returns>
+    // Those that are down, and speak against a kept rollout.
+    private List<string> MissingServers()
+    {
+        List<string> missing = _survey.Members
+            .FindAll(one => _selection.Matches(one) && !IsAlive(one) && _selection.IsRequired(one)).ConvertAll(NameOf);
+
+        // A server that is down for another reason must not keep the others on a bad version.
+        return _options.IsRollback ? missing.FindAll(NamesOf(_rule.TakenAndAbsent).Contains) : missing;
+    }
+
+    // Nodes that are cut off together would all run the event together when they are back.
+    private bool AreTooManyDown(int downCount, int aliveCount, Expectation expectation) =>
+        downCount > _rule.Size && SpareOf(downCount, aliveCount, expectation) < 0;
+
+    /// <inheritdoc cref="SpareOf"/>
     private int CheckDown(List<string> down, int aliveCount, Expectation expectation)
     {
-        int counted = aliveCount + (expectation.IsOfLiving ? 0 : down.Count);
-        int spare = aliveCount - expectation.NeededOf(counted);
-        if (down.Count > _rule.Size && spare < 0)
+        if (AreTooManyDown(down.Count, aliveCount, expectation))
         {
+            int counted = CountedOf(down.Count, aliveCount, expectation);
             down.Sort(StringComparer.Ordinal);
 
             // To go on without servers that the version has taken down would take the next ones.
@@ -298,7 +309,7 @@ internal sealed partial class RolloutPlanner
                 + "Nothing was sent");
         }
 
-        return spare;
+        return SpareOf(down.Count, aliveCount, expectation);
     }
 
     private ServerRank RankOf(ServerProgress server)

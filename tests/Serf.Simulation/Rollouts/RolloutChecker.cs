@@ -160,6 +160,11 @@ internal sealed class RolloutChecker(SimCluster cluster, ServiceLog log) : Agent
             return false;
         }
 
+        if (options.Keeps && options.Target.Nodes.Count == 0 && part.HasLostBeforeBatch(machine))
+        {
+            return false;
+        }
+
         List<RpcMember> listed = (part.MembersAtBatch ?? part.Members).FindAll(one => machine.HasHad(NameOf(one)));
         if (listed.Exists(static one => IsAlive(one) && !one.HasUnknownTags))
         {

@@ -15,6 +15,7 @@ namespace Serf.Simulation.Rollouts;
 internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine entry, ServiceLog log)
 {
     private readonly HashSet<string> _sent = [];
+    private readonly HashSet<string> _downSinceBatch = [];
 
     public SentRollout Rollout => rollout;
 
@@ -28,7 +29,15 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
         static machine => machine, machine => machine.HandlersOf(rollout.Options.Name.ToString()));
 
     /// <summary>The last list that the client has got.</summary>
-    public List<RpcMember> Members { get; set; } = [];
+    public List<RpcMember> Members
+    {
+        get;
+        set
+        {
+            field = value;
+            _downSinceBatch.UnionWith(value.Where(static one => !IsAlive(one)).Select(NameOf));
+        }
+    } = [];
 
     /// <summary>The list at its last batch; null before the first.</summary>
     public List<RpcMember>? MembersAtBatch { get; private set; }
@@ -80,6 +89,10 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
 
     public bool HasSentTo(Machine machine) => _sent.Any(machine.HasHad);
 
+    /// <summary>The client has seen it down after the last batch, and the rollout has not begun there.</summary>
+    public bool HasLostBeforeBatch(Machine machine) => MembersAtBatch is not null && _downSinceBatch.Any(machine.HasHad)
+        && !machine.Runs.Exists(run => run.Event.Rollout.Hash == number);
+
     public void ObserveMachines()
     {
         foreach (Machine machine in entry.Cluster.Machines.Where(one => rollout.Options.Keeps && !HasSentTo(one)))
@@ -126,6 +139,7 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
         SentWhileOut.UnionWith(
             log.Outages.Where(run => run.Event.Name == rollout.Options.Name).Select(static run => run.Machine).Where(IsInBatch));
         MembersAtBatch = Members;
+        _downSinceBatch.Clear();
         _sent.UnionWith(batch.Select(NameOf));
         SentWhileDown.UnionWith(batch.Where(static one => !IsAlive(one)).Select(NameOf));
 
