@@ -133,6 +133,24 @@ public sealed class AwaitedJobTests
     }
 
     [Theory]
+    [InlineData(true, 20, OutcomeVerdict.Success)]
+    [InlineData(false, 20, OutcomeVerdict.Success)]
+    [InlineData(true, 300, OutcomeVerdict.JobQueued)]
+    [InlineData(false, 300, OutcomeVerdict.JobQueued)]
+    internal void The_wait_outlasts_the_only_worker(bool isOrderly, int downSeconds, OutcomeVerdict verdict)
+    {
+        Form([Worker, Idle]);
+        _program = run => run.Duration = TimeSpan.FromSeconds(_runs.Count == 1 ? 5 : 0.01);
+        Finish(Send(limitSeconds: 0.1));
+        Client client = Send();
+        _cluster.Run(1);
+
+        _cluster.Restart(_cluster.Machines[1].Agent!, isOrderly, downSeconds);
+
+        Assert.Equal(verdict, Finish(client).Outcome.Verdict);
+    }
+
+    [Theory]
     [InlineData(Listener, null, OutcomeVerdict.Success)]
     [InlineData(Listener, SimRun.ExitFailure, OutcomeVerdict.TooFew)]
     [InlineData("user=listen", SimRun.ExitFailure, OutcomeVerdict.TooFew)]

@@ -545,6 +545,10 @@ internal sealed class ResultCollector(
 
     private bool AwaitsJob(PendingResults pending) => pending.Follows && workQueue.IsOpen(pending.Id);
 
+    // The job stays in its queue, so this worker or another will still run it.
+    private bool OutlastsWorker(PendingResults pending, ByteString name) =>
+        pending.Only.IsEmpty && pending.LastOf(name) is { IsJob: true } && AwaitsJob(pending);
+
     private void EndIfComplete(PendingResults pending, Instant now)
     {
         if (pending.ComparisonCount > 0 && now < pending.ComparesUntil)
@@ -599,7 +603,8 @@ internal sealed class ResultCollector(
         // A member that is down may stay down for days. It can be asked for its results when it is back.
         if (member.Status != MemberStatus.Alive)
         {
-            return pending.Follows && workQueue.Leaving.AwaitsResult(pending.Id, name);
+            return OutlastsWorker(pending, name)
+                || (pending.Follows && workQueue.Leaving.AwaitsResult(pending.Id, name));
         }
 
         // A disk may stay broken as long. The node is still asked while the others are waited for.
@@ -665,6 +670,12 @@ internal sealed class ResultCollector(
             && JobReports.FailureInQueue(workQueue.Administration, pending.Id, name) is { } result)
         {
             return last with { State = RunState.Ended, Results = [result] };
+        }
+
+        // The worker has gone, and the job still waits.
+        if (OutlastsWorker(pending, name))
+        {
+            return last with { State = RunState.Queued };
         }
 
         // A job needs no particular node.
