@@ -54,7 +54,7 @@ public sealed class DelayCheckerTests
     {
         _script.Send(0, TimeSpan.FromSeconds(DelaySeconds));
         _script.Run(1);
-        Array.ForEach([0, 1, 2], slot => _script.Machine(slot).ClockError = milliseconds);
+        Array.ForEach([0, 1, 2], slot => _script.Machine(slot).Skew = milliseconds);
         Assert.Null(_script.Finish());
     }
 }

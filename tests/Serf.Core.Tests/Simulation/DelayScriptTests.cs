@@ -44,7 +44,9 @@ public sealed class DelayScriptTests
         // The last generation has the jobs only on its disks.
         int[] last = [.. Enumerable.Range(Size * 2, Size)];
         Array.ForEach(last, slot => script.Agent(slot).Kill(isPowerLost: true));
-        script.Machine(last[1]).ClockError = TimeSpan.MillisecondsPerDay;
+
+        // Beside six dead members, all three clocks are needed.
+        script.Machine(last[1]).ClockError = retires ? TimeSpan.MillisecondsPerDay : 0;
         Array.ForEach(last, slot => script.Start(slot));
         Assert.All(jobs, static job => Assert.Empty(job.Grants));
 
