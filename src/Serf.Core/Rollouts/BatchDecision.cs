@@ -8,6 +8,9 @@ internal enum NextAction : byte
     /// <summary>The servers may go, as many of them as there is room for.</summary>
     Send,
 
+    /// <summary>The next batch depends on an <see cref="OutageCheck"/>.</summary>
+    AskServer,
+
     /// <summary>The servers still run their batch or their check.</summary>
     AwaitVerdicts,
 
@@ -28,6 +31,9 @@ internal enum NextAction : byte
 
     /// <inheritdoc cref="StopReason.NoSuccessSinceFailure"/>
     StopForTaken,
+
+    /// <inheritdoc cref="StopReason.Outage"/>
+    StopForOutage,
 
     /// <summary>No server remains.</summary>
     Finish,

@@ -29,7 +29,7 @@ namespace Serf.Rollouts;
 /// <para>
 /// <b>Progress.</b> A batch costs nothing on a server that is out of service already, so such a server may always go,
 /// and goes first. That is also how a stopped rollback resumes after the outage: a taken server passes, and frees the
-/// others. A failure that has cost nothing is <i>free</i>. It never stops a rollback, and after
+/// others. A failure that has cost nothing is <i>free</i>. By itself it never stops a rollback, and after
 /// <see cref="Patience"/> the others go on while that server is still at work. A deploy must also reach its
 /// <c>-expect</c>, so it goes on like that only if it could do without all such servers. A rollback also keeps its
 /// version without them, and only its exit code waits for their results.
@@ -60,11 +60,13 @@ namespace Serf.Rollouts;
 /// </para>
 /// <para>
 /// <b>Stops.</b> So a rollout stops for one of three reasons: this try has had more failures than allowed, timed-out
-/// servers fill the batch, or all tries together have taken a batch. <see cref="ServiceReview"/> reads from the
-/// cluster's records who serves, and <see cref="ServerRank"/> is the order.
+/// servers fill the batch, or all tries together have taken a batch. <see cref="OutageRule"/> adds a fourth for an
+/// automatic rollback. <see cref="ServiceReview"/> reads from the cluster's records who serves, and
+/// <see cref="ServerRank"/> is the order.
 /// </para>
 /// </remarks>
-internal sealed class BatchRule(RolloutOptions options, ServerTable servers)
+/// <param name="outage">Null unless the rollout is an automatic rollback.</param>
+internal sealed class BatchRule(RolloutOptions options, ServerTable servers, OutageRule? outage)
 {
     /// <summary>With the time to the next look, a server that costs nothing delays others by 15 s at most.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(11.5);
@@ -117,6 +119,8 @@ internal sealed class BatchRule(RolloutOptions options, ServerTable servers)
 
     public static bool IsOutOfService(Service service) => service is Service.OutOfService or Service.Taken;
 
+    public static bool CostsServer(Service service) => service is Service.Serving or Service.Empty or Service.Silent;
+
     public static bool Serves(ServerProgress server) =>
         server is { IsAlive: true, InstallsOther: false, Service: Service.Serving or Service.HasVersion };
 
@@ -141,10 +145,13 @@ internal sealed class BatchRule(RolloutOptions options, ServerTable servers)
             return true;
         }
 
-        // No program has started, as with a full disk or a wrong clock.
-        return server.Report is { State: RunState.NotRun } or { HasDiskError: true }
-            || (server.Report?.LastResults is [_, ..] results && results.TrueForAll(static one => one.Kind.IsRefusal));
+        return HasStartedNothing(server);
     }
+
+    /// <summary>No program has started for its batch, as with a full disk or a wrong clock.</summary>
+    public static bool HasStartedNothing(ServerProgress server) =>
+        server.Report is { State: RunState.NotRun } or { HasDiskError: true }
+        || (server.Report?.LastResults is [_, ..] results && results.TrueForAll(static one => one.Kind.IsRefusal));
 
     /// <summary>No server is left but those that the rollout has gone on without.</summary>
     public bool AwaitsOnlySick(Instant now) =>
@@ -204,7 +211,8 @@ internal sealed class BatchRule(RolloutOptions options, ServerTable servers)
         int takeCountMax = Size + FailureCountMax + sparedCount - taken.Count;
         if (Choose(rest, takeCountMax, leavesOne: returning.Count > 0) is [_, ..] chosen)
         {
-            return new(NextAction.Send, chosen, room);
+            BatchDecision send = new(NextAction.Send, chosen, room);
+            return outage?.Limit(send) ?? send;
         }
 
         // Only serving servers remain, and none may go. A success that is still to come would change that.
@@ -215,8 +223,6 @@ internal sealed class BatchRule(RolloutOptions options, ServerTable servers)
 
         return takeCountMax > 0 ? new(NextAction.AwaitOthers, returning) : new(NextAction.StopForTaken, taken);
     }
-
-    private static bool CostsServer(Service service) => service is Service.Serving or Service.Empty or Service.Silent;
 
     /// <returns>The Lamport time at which this version has taken the server; null if it has not.</returns>
     private static ulong? TakenAt(ServerProgress server)

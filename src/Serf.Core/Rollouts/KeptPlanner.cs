@@ -7,6 +7,7 @@ using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
+using Serf.Rollouts.Verdicts;
 using Serf.Rpc.Protocol;
 using static Serf.Rollouts.MemberSelection;
 
@@ -286,6 +287,12 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
             yield return new NestedSteps(SignAgain(before));
         }
 
+        // The verdict of the deploy may advise to go on without a server that has failed this rollback too.
+        if (batches.IsAutomatic && ServerFailure.AllOf(batches).Count > 0)
+        {
+            yield return new NestedSteps(batches.OutageCheck.Ask());
+        }
+
         // The serial is only above those that the live nodes know.
         if (Down.Count > _members.FindAll(IsAlive).Count)
         {
@@ -302,10 +309,23 @@ internal sealed class KeptPlanner(ByteString name, KeptStatus? status, IProgress
     }
 
     /// <summary>Finds out who runs what after the batches have failed, or after a trial.</summary>
-    public IEnumerable<RolloutStep> SurveyFailure(RolloutPlanner batches)
+    /// <param name="rollsBack">The deploy has <c>-auto-rollback</c>.</param>
+    public IEnumerable<RolloutStep> SurveyFailure(RolloutPlanner batches, bool rollsBack = false)
     {
         string label = KeptEntry.LabelOf(Version);
-        return AwaitTags(batches.Succeeded, node => node.Version.StartsWith(label, StringComparison.Ordinal));
+        yield return new NestedSteps(
+            AwaitTags(batches.Succeeded, node => node.Version.StartsWith(label, StringComparison.Ordinal)));
+        if (batches.HasSucceeded || batches.Stop?.Reason is StopReason.Abandoned or StopReason.AgentLost)
+        {
+            yield break;
+        }
+
+        // In an outage, a lower -expect would only take the next server.
+        ExpectAdvice advice = new(RolloutFacts.Of(RolloutEnd.Failed, this, batches));
+        if (advice.Lines(rollsBack).Count > 0 || advice.AfterExplanation().Length > 0)
+        {
+            yield return new NestedSteps(batches.OutageCheck.Ask());
+        }
     }
 
     /// <summary>Stops keeping the name, in place of a rollout.</summary>

@@ -68,6 +68,9 @@ internal sealed record RolloutOptions(ByteString Name, EventTarget Target, byte[
     /// </summary>
     public bool IsWayBack { get; init; }
 
+    /// <summary>It is the rollback of <c>-auto-rollback</c>, so no person has decided that it is safe.</summary>
+    public bool IsAutomatic { get; init; }
+
     /// <summary>A failure that has cost nothing does not stop it.</summary>
     public bool PassesSick => IsRollback || IsWayBack;
 

@@ -25,31 +25,52 @@ internal sealed partial class RolloutPlanner
         BatchDecision decision = _rule.Decide(_now);
         switch (decision.Action)
         {
-            case NextAction.StopForFailures or NextAction.StopForFullBatch or NextAction.StopForTaken:
+            case NextAction.StopForFailures or NextAction.StopForFullBatch or NextAction.StopForTaken
+                or NextAction.StopForOutage:
                 StopBy(decision);
                 yield break;
             case NextAction.AwaitVerdicts:
                 yield return Do(AwaitVerdicts());
+                OutageCheck.Forget();
                 yield return Do(Review(updates: !_rule.HasTooManyFailures));
                 yield break;
             case NextAction.AwaitOlderCommand or NextAction.AwaitOlderCommandBriefly:
                 yield return Do(AwaitOlderCommand(isBrief: decision.Action == NextAction.AwaitOlderCommandBriefly));
                 break;
-            case NextAction.Send or NextAction.AwaitOthers:
+            case NextAction.Send or NextAction.AskServer or NextAction.AwaitOthers:
                 yield return Do(Pause());
                 break;
         }
 
         yield return Do(AwaitOthers());
+        if (_rule.Decide(_now).Action == NextAction.AskServer)
+        {
+            yield return Do(AskServer());
+        }
 
         // Otherwise the servers have changed during those waits, and the next round sees to that.
         if (_rule.Decide(_now) is { Action: NextAction.Send } next && !TryWithholdFromDown())
         {
             List<RpcMember> batch = Divide(next.Servers, next.Room)[0].Members;
             AnnounceBatch(batch.ConvertAll(_servers.Of), next.Room);
+            OutageCheck.Forget();
             yield return Do(RunBatch(batch));
             yield return Do(Review(updates: !_rule.HasTooManyFailures));
         }
+    }
+
+    private IEnumerable<RolloutStep> AskServer()
+    {
+        yield return Do(OutageCheck.Ask());
+        yield return Do(Review(updates: true));
+        if (OutageCheck.Answer is { HasPassed: false } answer
+            && _rule.Decide(_now) is { Action: NextAction.AwaitVerdicts } wait)
+        {
+            string names = NameList.Of(NamesOf(wait.Servers));
+            _reporter.Progress($"The check fails on {answer.Node} too, so the others wait for the result of {names}");
+        }
+
+        yield return Do(AwaitOthers());
     }
 
     private void StopBy(BatchDecision decision)
@@ -65,14 +86,18 @@ internal sealed partial class RolloutPlanner
         {
             // If this try has lost a further server, or has lowered -expect already, a lower one would lose the next.
             bool hasCrashed = decision.Servers.Exists(static one => one is { Batch: not null, IsAlive: false });
-            string risk = SoundCount == 1 ? "risk the last server: " : "";
-            string wayPast = !hasCrashed && _rule.SpareCount == 0 && decision.Servers.TrueForAll(BatchRule.IsFree)
-                ? $". If {_options.Label} works on the others, {risk}add -expect={SoundCount}"
-                : "";
             StopFor(
                 StopReason.NoSuccessSinceFailure,
                 $"{_options.Label} may have taken {names} out of service, and has passed nowhere since, so the other "
-                + $"servers stay as they are{wayPast}");
+                + "servers stay as they are");
+            Stop = Stop! with
+            {
+                HasWayPast = !hasCrashed && _rule.SpareCount == 0 && decision.Servers.TrueForAll(BatchRule.IsFree),
+            };
+        }
+        else if (decision.Action == NextAction.StopForOutage)
+        {
+            StopFor(StopReason.Outage, $"an outage would take these servers too, so they are not rolled back: {names}");
         }
         else
         {

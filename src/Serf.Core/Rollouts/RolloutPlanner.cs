@@ -55,13 +55,20 @@ internal sealed partial class RolloutPlanner
         _turn = new ClientTurn(options, selection, _survey, number, () => _now, reporter);
         _servers = new ServerTable(Outcome);
         _service = new ServiceReview(options, selection, _survey);
-        _rule = new BatchRule(options, _servers);
+        OutageCheck = new OutageCheck(options, _servers, _survey, _service, reporter);
+        _rule = new BatchRule(options, _servers, options.IsAutomatic ? new OutageRule(_servers, OutageCheck) : null);
         _held = options.Health is { } health ? new(options, health, _servers, _survey, Outcome, reporter) : null;
         _after = options.After;
         _steps = new StepSequence(Run());
     }
 
     public EventOutcome Outcome { get; }
+
+    /// <summary>After the last step, it may be asked once more, for the verdict.</summary>
+    public OutageCheck OutageCheck { get; }
+
+    /// <inheritdoc cref="RolloutOptions.IsAutomatic"/>
+    public bool IsAutomatic => _options.IsAutomatic;
 
     /// <summary>The rollout's ID in the marks of its batches. Its time is 0 if nothing was sent.</summary>
     public EventId Id => _rivals.Rollout;

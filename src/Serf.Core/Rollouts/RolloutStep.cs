@@ -129,6 +129,17 @@ internal sealed class CheckStep(List<string> nodes, TimeSpan timeout) : RolloutS
     public Dictionary<string, EventReport> Reports { get; } = [];
 }
 
+/// <summary>Signs and sends a <see cref="CheckRequest"/>, and waits for its result. A refusal is no error.</summary>
+internal sealed class ServiceCheckStep(string node, EventTarget target) : RolloutStep
+{
+    public string Node => node;
+
+    public EventTarget Target => target;
+
+    /// <summary>Null for none.</summary>
+    public EventReport? Report { get; set; }
+}
+
 /// <summary>Signs and sends the command of <c>-before</c>, and waits for its result. The user sees it.</summary>
 internal sealed class BeforeStep(RpcMember member, EventTarget target) : RolloutStep
 {

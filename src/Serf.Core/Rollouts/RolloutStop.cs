@@ -9,6 +9,9 @@ internal enum StopReason : byte
     /// <summary>The version has taken a batch of servers out of service, and has passed nowhere since.</summary>
     NoSuccessSinceFailure,
 
+    /// <summary>An automatic rollback has found that a server in service fails its check too.</summary>
+    Outage,
+
     /// <summary>Too many nodes could not fetch the files.</summary>
     FilesMissing,
 
@@ -41,4 +44,8 @@ internal enum StopReason : byte
 }
 
 /// <param name="Explanation">For the user; null if the nodes' results or the host's own error say enough.</param>
-internal sealed record RolloutStop(StopReason Reason, string? Explanation = null);
+internal sealed record RolloutStop(StopReason Reason, string? Explanation = null)
+{
+    /// <summary>For <see cref="StopReason.NoSuccessSinceFailure"/>: a lower <c>-expect</c> could help.</summary>
+    public bool HasWayPast { get; init; }
+}

@@ -34,6 +34,8 @@ public sealed class EveryFleetTests
     public static MatrixTheoryData<string, int, string> Outages =>
         new(["rollback", "deploy"], [1, 2], ["fails", "fails-check", "crashes"]);
 
+    public static MatrixTheoryData<int, string> OutagesThatChecksShow => new([1, 2], ["fails-check", "never-passes", "fails fails-check"]);
+
     public static MatrixTheoryData<string, string, bool> BadDays => new(
         ["rollback to=v1", "deploy v3 -check", "deploy v3 -check -auto-rollback", "deploy v3 -node=a"],
         ["", "fails=v1", "fails=v3", "fails", "crashes"],
@@ -86,6 +88,48 @@ public sealed class EveryFleetTests
         }
     }
 
+    [Theory]
+    [MemberData(nameof(OutagesThatChecksShow))]
+    public void An_outage_that_begins_at_any_step_costs_a_deploy_and_its_rollback_one_batch(int size, string outage)
+    {
+        int stopCount = 0;
+        IEnumerable<State[]> healthy = Enumerable.Range(4, 2).Select(static count => Enumerable.Repeat(_states[0], count).ToArray());
+        foreach (State[] states in Fleets(_states, countMax: 3).Concat(healthy))
+        {
+            for (int step = 0; RunWithOutage(states, size, outage, step) is { } fleet; step++)
+            {
+                stopCount += fleet.Output[^1] == "stopped: Outage" ? 1 : 0;
+            }
+        }
+
+        Assert.NotEqual(0, stopCount);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Without_an_outage_one_sick_server_stops_no_automatic_rollback_and_a_success_asks_nobody(int size)
+    {
+        string[] faults = ["", "fails", "fails-check", "never-passes", "hangs", "wrong-clock", "disk-error", "crashes"];
+        foreach (string fault in faults)
+        {
+            foreach (string sick in (string[])["a", "b", "c", "d"])
+            {
+                ExampleFleet fleet = new() { SleepMin = TimeSpan.FromSeconds(25) };
+                fleet.Run("nodes a,b,c,d");
+                fleet.Run($"deploy v1 -batch={size} -check");
+                fleet.Run($"nodes {sick} {(sick == "a" && fault == "crashes" ? "fails" : fault)}");
+
+                fleet.Run($"deploy v2 -batch={size} -check -auto-rollback");
+
+                string text = $"{sick} {fault}\n{string.Join('\n', fleet.Output)}";
+                string version = fault == "" ? "v2" : "v1";
+                Assert.True(fleet.Nodes.TrueForAll(node => $"{node.Info.Name}" == sick || (node.Serves && node.Version == version)), text);
+                Assert.False(fault == "" && fleet.Output.Exists(static step => step.StartsWith("ask ", StringComparison.Ordinal)), text);
+            }
+        }
+    }
+
     // The rule counts by version, so each further target may take another batch.
     [Theory]
     [InlineData(1)]
@@ -132,6 +176,36 @@ public sealed class EveryFleetTests
         Assert.True(faults.Count == 0, string.Join("\n\n", faults));
     }
 
+    /// <param name="step">So many batches and checks run on servers before the outage.</param>
+    /// <returns>Null if the command has ended before that.</returns>
+    private static ExampleFleet? RunWithOutage(State[] states, int size, string outage, int step)
+    {
+        ExampleFleet fleet = Prepare(states, size, outage: "", flags: " -check");
+        fleet.SleepMin = TimeSpan.FromSeconds(25);
+        List<ExampleNode>? serving = null;
+        int stepsLeft = step;
+        fleet.BeforeRun = () =>
+        {
+            if (stepsLeft-- == 0)
+            {
+                serving = fleet.Nodes.FindAll(static node => node.Serves);
+                fleet.Nodes.ForEach(node => node.Traits = new([.. node.Traits.Words, .. outage.Split(' ')]));
+            }
+        };
+
+        fleet.Run($"deploy v3 -batch={size} -check -auto-rollback");
+
+        if (serving is null)
+        {
+            return null;
+        }
+
+        string text = $"outage at step {step}: {Describe(states, fleet)}\n{string.Join('\n', fleet.Verdict)}";
+        Assert.True(serving.Count(static node => !node.Serves) <= size, text);
+        Assert.False(fleet.Nodes.Exists(static node => node.Serves) && fleet.Verdict.Exists(static line => line.Contains("add -expect", StringComparison.Ordinal)), text);
+        return fleet;
+    }
+
     // Trials and catch-ups on four servers would double the time.
     private static IEnumerable<State[]> FleetsOfUpToFour() => Fleets(_states, countMax: 4)
         .Where(static fleet => fleet.Length < 4 || !fleet.Any(static state => state.Past is "new" or "trial"));
@@ -152,7 +226,8 @@ public sealed class EveryFleetTests
     }
 
     /// <param name="keepsV2">The deploy of v2 succeeds in spite of the servers that fail it, and v0 is remembered too.</param>
-    private static ExampleFleet Prepare(State[] states, int size, string outage, bool keepsV2 = false)
+    /// <param name="flags">For the versions after v1.</param>
+    private static ExampleFleet Prepare(State[] states, int size, string outage, bool keepsV2 = false, string flags = "")
     {
         ExampleFleet fleet = new();
         List<(char Name, State State)> all = [.. states.Select(static (state, index) => ((char)('a' + index), state))];
@@ -165,7 +240,7 @@ public sealed class EveryFleetTests
 
         fleet.Run($"deploy v1 -batch={size} -check");
         old.ForEach(one => fleet.Run($"nodes {one.Name} {one.State.Past}"));
-        fleet.Run(keepsV2 ? "deploy v2 -expect=1" : "deploy v2");
+        fleet.Run((keepsV2 ? "deploy v2 -expect=1" : "deploy v2") + flags);
         foreach ((char name, State state) in all)
         {
             fleet.Run($"nodes {name} {state.Trait}");
@@ -175,7 +250,7 @@ public sealed class EveryFleetTests
             }
             else if (state.Past == "trial")
             {
-                fleet.Run($"deploy v9 -node={name}");
+                fleet.Run($"deploy v9 -node={name}{flags}");
             }
 
             fleet.Run($"nodes {name} {state.Trait} {(name == 'a' && outage == "crashes" ? "fails" : outage)}");

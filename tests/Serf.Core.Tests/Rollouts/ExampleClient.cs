@@ -88,11 +88,6 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
 
     private static string EndOf(RolloutStop? stop, bool hasSucceeded = true)
     {
-        if (stop is { Reason: StopReason.NoSuccessSinceFailure } && stop.Explanation!.Contains("-expect", StringComparison.Ordinal))
-        {
-            return $"stopped: {stop.Reason}, with the advice {stop.Explanation.Split(' ')[^1]}";
-        }
-
         if (stop is not null)
         {
             return $"stopped: {stop.Reason}";
@@ -151,6 +146,7 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
         {
             HasBefore = kept.Before.Length > 0,
             IsWayBack = version.IsWayBack,
+            IsAutomatic = line.Command == "rollback" && line.Has("-auto-rollback"),
             KeptExpectation = KeptPlanner.GuardOf(line.Value("-batch") is not null, Expected),
         }, kept);
         if (batches.HasLostTie)
@@ -158,10 +154,11 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
             fleet.Output.Add("lose a tie");
         }
 
-        DoSteps(batches.MayKeep ? kept.Keep(batches) : kept.SurveyFailure(batches));
+        DoSteps(batches.MayKeep ? kept.Keep(batches) : kept.SurveyFailure(batches, line.Command != "rollback" && line.Has("-auto-rollback")));
         RolloutEnd success = kept.IsTrial ? RolloutEnd.TrialPassed : RolloutEnd.Repaired;
         _result = RolloutFacts.Of(batches.HasSucceeded ? success : RolloutEnd.Failed, kept, batches);
-        return EndOf(batches.Stop ?? kept.Stop, batches.HasSucceeded);
+        string end = EndOf(batches.Stop ?? kept.Stop, batches.HasSucceeded);
+        return new ExpectAdvice(_result).AfterExplanation() is [_, ..] advice ? $"{end}, with the advice {advice.Split(' ')[^1]}" : end;
     }
 
     private KeptDetails WithFlags(KeptDetails details) => details with

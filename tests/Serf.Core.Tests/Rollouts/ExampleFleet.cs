@@ -36,6 +36,9 @@ internal sealed class ExampleFleet
     /// <summary>Each sleep takes at least this long.</summary>
     public TimeSpan SleepMin { get; set; }
 
+    /// <summary>Runs before each node gets a batch, or is asked for its check.</summary>
+    public Action? BeforeRun { get; set; }
+
     public List<ExampleNode> Nodes => [.. _nodes.Values];
 
     public List<RpcMember> Members => [.. new RpcMembers(Infos, isDetailed: true)];
@@ -127,6 +130,11 @@ internal sealed class ExampleFleet
                 Output.Add($"before {before.Member.Name}");
                 before.Id = new(++_lamportTime, 1);
                 before.Report = Ended(_nodes[$"{before.Member.Name}"].Migrate());
+                break;
+            case ServiceCheckStep check:
+                Output.Add($"ask {check.Node}");
+                BeforeRun?.Invoke();
+                check.Report = _nodes[check.Node].AnswerCheck();
                 break;
             case UploadStep:
                 Output.Add("upload");
@@ -220,7 +228,11 @@ internal sealed class ExampleFleet
         Output.Add("batch " + string.Join(' ', names));
         UserEvent batch = NewEvent(send.Target, payload);
         send.Id = batch.Id;
-        _reports[batch.Id] = names.ToDictionary(static name => name, name => _nodes[name].Run(batch, Now));
+        _reports[batch.Id] = names.ToDictionary(static name => name, name =>
+        {
+            BeforeRun?.Invoke();
+            return _nodes[name].Run(batch, Now);
+        });
         Nodes.FindAll(static node => !node.Traits.Has("missed-batches")).ForEach(node => node.Unkept.Take(batch));
         Nodes.ForEach(static node => node.ChangeTraits("meanwhile"));
     }

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
 using Serf.Cluster.Kept;
@@ -54,6 +55,7 @@ internal sealed class ExampleNode(string name)
     {
         Version = _batch?.Keep is null || Traits.Has("1.21") ? 0 : ContentHash.OfVersion(Traits.Has("other-version") ? PlainEvent : _batch),
         Accepted = Traits.Has("has-accepted") && _record is { Mark: { } last } ? last with { Event = new(last.Event.Time + 1, 1) } : null,
+        OffersCheck = ShownRecord is { State: RecordState.Ok } && _batch?.Health is not null && !Traits.Has("1.21"),
     };
 
     private RunRecord? ShownRecord
@@ -76,6 +78,8 @@ internal sealed class ExampleNode(string name)
     }
 
     private bool HasTag => _record is { State: RecordState.Ok } or { IsUnchanged: true };
+
+    private bool FailsCheck => Traits.Has("fails-check") || Traits.Value("fails-check") == Version;
 
     private MemberStatus Status =>
         IsAlive && !Traits.Has("listed-down") ? MemberStatus.Alive : Traits.Has("left") ? MemberStatus.Left : MemberStatus.Failed;
@@ -163,6 +167,27 @@ internal sealed class ExampleNode(string name)
         return report;
     }
 
+    /// <summary>Runs the check of its version for a <see cref="CheckRequest"/>.</summary>
+    public EventReport AnswerCheck()
+    {
+        if (Traits.Has("wrong-clock"))
+        {
+            return Ended(FailureText.Refusal("expired"));
+        }
+
+        if (Traits.Has("never-passes"))
+        {
+            return Ended(RunOutcome.LimitText(30_000));
+        }
+
+        if (Traits.Has("lacks-check"))
+        {
+            return Ended(FailureText.Exit(127));
+        }
+
+        return Ended(FailsCheck ? FailureText.Exit(1) : "");
+    }
+
     /// <summary>Whether a batch of this version would succeed now.</summary>
     public bool CanPass(string version)
     {
@@ -227,7 +252,7 @@ internal sealed class ExampleNode(string name)
             return Ended();
         }
 
-        if (Traits.Has("fails-check"))
+        if (FailsCheck)
         {
             _record = _record with { State = RecordState.Failed, HasFailedCheck = true, Failure = HealthWait.NotPassed };
         }

@@ -21,6 +21,7 @@ public sealed class RolloutCodecTests
         Boot = "boot",
         KeptSerial = 300,
         IsDurable = true,
+        OffersCheck = true,
     };
 
     [Fact]

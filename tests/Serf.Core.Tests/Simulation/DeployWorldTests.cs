@@ -17,6 +17,7 @@ public sealed class DeployWorldTests
         "outage: begins after a success", "outage: another name has failed everywhere", "outage: a lost server fails its check",
         "two servers: rollback beside a deploy", "turns: deploy takes the last server", "rollback: stopped by an earlier failure",
         "advice: helps", "advice: needs a repair", "alarms: a first rollout outlives its servers",
+        "outage: stops an automatic rollback", "outage: only one server is sick",
     ];
 
     [Fact]

@@ -23,6 +23,9 @@ internal sealed class SimRun(SimAgent agent, Script script, HandlerInvocation in
 
     public UserEvent Event => (UserEvent)invocation.Event;
 
+    /// <summary>What it installs or checks. Only for a <see cref="CheckRequest"/> is that not its event.</summary>
+    public UserEvent Version => invocation.CheckedVersion ?? Event;
+
     public bool IsCommand => Event.Command is not null;
 
     public Instant StartedAt => startedAt;

@@ -64,14 +64,15 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
 
     public override void OnRunStarted(SimRun run)
     {
-        if (run.IsCommand && !run.Invocation.IsCheck)
+        bool isRequestedCheck = CheckRequest.NameIn(run.Event) is not null;
+        if (run.IsCommand && (!run.Invocation.IsCheck || isRequestedCheck))
         {
             run.Agent.Host.Require(
                 ComplaintAboutStart(run) is { } complaint ? $"it starts the command {run.Event.Id} {complaint}" : null);
         }
 
         // What a batch or a deploy runs, and where, belongs to their checkers.
-        if (run.IsCommand && !run.Event.IsDeploy && run.Event.Rollout == default && !BeforeChecker.IsBefore(run))
+        if (run.IsCommand && !run.Event.IsDeploy && run.Event.Rollout == default && !BeforeChecker.IsBefore(run) && !isRequestedCheck)
         {
             run.Agent.Host.Require(
                 run.Script is not CommandRun ? $"the handler '{run.Handler}' receives a command" : null);

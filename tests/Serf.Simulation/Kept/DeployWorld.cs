@@ -36,8 +36,8 @@ internal sealed class DeployWorld(ulong seed, SortedDictionary<string, int> sigh
         AwaitRest();
         OutageScenes outages = new(_cluster, _clients, app: _names[0], config: _names[1]);
         _cluster.Observers.Add(outages);
-        Action outage = Random.Below(3) == 0 ? outages.PassLostServer : outages.RepeatInOutage;
-        outage();
+        Action[] badDays = [outages.PassLostServer, outages.FailInTheMiddle, outages.RepeatInOutage, outages.RepeatInOutage];
+        badDays[Random.Below(badDays.Length)]();
         AwaitRest();
         outages.FollowAdvice();
         AwaitRest();

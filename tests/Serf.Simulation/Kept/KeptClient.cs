@@ -148,7 +148,7 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
             IsBusy = false;
             if (batches.Planner is { IsPlanned: true, Stop: not { Reason: StopReason.Abandoned } } && !Planner.IsRepair)
             {
-                DoSteps(Planner.SurveyFailure(batches.Planner), () =>
+                DoSteps(Planner.SurveyFailure(batches.Planner, rollsBack: OnFailed is not null), () =>
                 {
                     IsBusy = false;
                     OnFailed?.Invoke();
@@ -260,6 +260,10 @@ internal sealed class KeptClient(KeptSubject subject, KeptChecker checker, Rollo
                 break;
             case PublishStep publish:
                 Publish(publish, _connection, done);
+                break;
+            case ServiceCheckStep check:
+                Scenarios.Require(HasFailed ? null : $"{_release} asks for a check without a failure");
+                OutageChecker.Ask(_connection, _release!.Rollout.Options, check, () => done(null));
                 break;
             case UploadStep:
                 Upload(done);

@@ -415,6 +415,7 @@ internal sealed class KeptWorkload : Workload
                 Target = target,
                 HasBefore = client.Planner.Before.Length > 0,
                 IsWayBack = version.IsWayBack,
+                IsAutomatic = client.Undoes is not null,
             };
             if (client.Typed is { } typed)
             {

@@ -50,7 +50,7 @@ internal sealed class OutageScenes(SimCluster cluster, RolloutClients clients, K
         Instant since = cluster.World.Now;
         _fault = run =>
         {
-            if (run.Event.Name == app.Subject.Name && (!passesFirst || clients.Log.PassedAt(SimVersion.Of(run.Event)) > since))
+            if (run.Version.Name == app.Subject.Name && (!passesFirst || clients.Log.PassedAt(SimVersion.Of(run.Version)) > since))
             {
                 fail(run);
             }
@@ -69,6 +69,46 @@ internal sealed class OutageScenes(SimCluster cluster, RolloutClients clients, K
         }
 
         _advice.Follow(FailureScope.Everything);
+        Recover();
+    }
+
+    /// <summary>
+    /// A deploy with <c>-auto-rollback</c> has passed on one server. Then all checks fail, or only those of the next server.
+    /// </summary>
+    public void FailInTheMiddle()
+    {
+        _ = Prepare(batchSize: 1);
+        ByteString name = app.Subject.Name;
+        string kept = app.Subject.TagOf(Entry);
+        bool isOutage = Random.Below(2) == 0;
+        cluster.See(isOutage ? "outage: begins during a deploy" : "outage: only one server is sick");
+        List<Machine> begun = [];
+        _fault = On(app, [.. cluster.Present], run =>
+        {
+            if (!run.Invocation.IsCheck)
+            {
+                begun.Add(run.Machine);
+            }
+
+            if (begun is [_, { } second, ..] && (isOutage || run.Machine == second))
+            {
+                FailCheck(run);
+            }
+        });
+
+        app.Run(Entry, new(IsRollback: false, Version: null) { IsWhole = true, RollsBack = true });
+        AwaitClients();
+
+        foreach (Machine machine in cluster.Present.Where(machine => machine != begun[1]))
+        {
+            Scenarios.Require(clients.Log.Serves(machine, name) ? null : $"an automatic rollback takes {machine} too");
+            bool isBack = app.Subject.TagOf(machine.Agent!) == kept;
+            Scenarios.Require(isBack || isOutage ? null : $"a sick server keeps the automatic rollback from {machine}");
+        }
+
+        bool namesFlag = app.LastClient.VerdictLines().Exists(static line => line.Contains("add -expect", StringComparison.Ordinal));
+        Scenarios.Require(isOutage && namesFlag ? "a verdict advises -expect in an outage" : null);
+        _advice.Follow(isOutage ? FailureScope.Everything : FailureScope.Server);
         Recover();
     }
 
@@ -120,7 +160,7 @@ internal sealed class OutageScenes(SimCluster cluster, RolloutClients clients, K
         Action<SimRun> fault = On(app, scope == FailureScope.Server ? [Entry.Machine] : [.. cluster.Present], fail);
         _fault = run =>
         {
-            if (scope != FailureScope.Version || SimVersion.Of(run.Event).Label != kept)
+            if (scope != FailureScope.Version || SimVersion.Of(run.Version).Label != kept)
             {
                 fault(run);
             }
@@ -182,7 +222,7 @@ internal sealed class OutageScenes(SimCluster cluster, RolloutClients clients, K
 
     private static Action<SimRun> On(KeptWorkload name, List<Machine> machines, Action<SimRun> fail) => run =>
     {
-        if (run.Event.Name == name.Subject.Name && machines.Contains(run.Machine))
+        if (run.Version.Name == name.Subject.Name && machines.Contains(run.Machine))
         {
             fail(run);
         }
@@ -192,7 +232,7 @@ internal sealed class OutageScenes(SimCluster cluster, RolloutClients clients, K
     private void Crash(SimRun run)
     {
         (run.Duration, run.Failure) = (TimeSpan.FromSeconds(2), SimRun.ExitFailure);
-        if (run.Machine.Lifetime != NodeLifetime.Ephemeral && !run.Event.Role.IsCatchUp)
+        if (run.Machine.Lifetime != NodeLifetime.Ephemeral && !run.Event.Role.IsCatchUp && run.Version == run.Event)
         {
             cluster.After(Random.Between(0.1, 1.9), () => run.Machine.Agent?.Kill(isPowerLost: true));
         }

@@ -11,7 +11,7 @@ namespace Serf.Simulation.Rollouts;
 /// <summary>
 /// A rollback reaches every healthy server and is kept, whatever the sick ones do (<c>docs/protocol/kept.md#rollbacks</c>).
 /// Only another rollout, the client's end, or a healthy server that fails in its batch may stop it. So may a server that
-/// the same version has left out of service before, and then the client names <c>-expect</c>.
+/// the same version has left out of service before, and then the client names <c>-expect</c>, except in an outage.
 /// </summary>
 internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollouts, ServiceLog log) : AgentObserver
 {
@@ -61,7 +61,8 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
             return null;
         }
 
-        if (!planner.MayKeep && part.HasSaid("-expect") && lacking.Exists(machine => MayBeTaken(machine, part)))
+        if (!planner.MayKeep && (planner.Stop is { HasWayPast: true } || part.HasSaid("-expect"))
+            && lacking.Exists(machine => MayBeTaken(machine, part)))
         {
             cluster.See("rollback: stopped by an earlier failure");
             return null;

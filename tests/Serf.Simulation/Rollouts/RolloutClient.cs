@@ -185,6 +185,10 @@ internal sealed class RolloutClient : IRolloutReporter
             case BeforeStep before:
                 RunBefore(before);
                 break;
+            case ServiceCheckStep check:
+                Scenarios.Require(_options.IsAutomatic ? null : $"{_part} asks for a check before its end");
+                OutageChecker.Ask(_connection, _options, check, Advance);
+                break;
             case ReadStep read:
                 Read(read);
                 break;

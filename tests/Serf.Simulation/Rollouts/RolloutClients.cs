@@ -13,6 +13,7 @@ internal sealed class RolloutClients
     private readonly SimCluster _cluster;
     private readonly RolloutChecker _checker;
     private readonly RollbackChecker _rollbacks;
+    private readonly OutageChecker _outages;
     private readonly TurnChecker _turns;
     private readonly ServiceChecker _service;
     private readonly List<RolloutPart> _open = [];
@@ -22,9 +23,10 @@ internal sealed class RolloutClients
         (_cluster, _checker) = (cluster, new RolloutChecker(cluster, Log));
         Programs = new RolloutPrograms(cluster, _checker);
         _rollbacks = new RollbackChecker(cluster, _checker, Log);
+        _outages = new OutageChecker(cluster);
         _turns = new TurnChecker(cluster, _checker, Log);
         _service = new ServiceChecker(cluster, _checker, Log);
-        cluster.Observers.AddRange([Log, _service, _checker, _rollbacks, _turns, new BeforeChecker(cluster, _checker), Programs]);
+        cluster.Observers.AddRange([Log, _service, _checker, _rollbacks, _outages, _turns, new BeforeChecker(cluster, _checker), Programs]);
     }
 
     /// <summary>The faults are over, and only one rollout of a name runs at a time. It must succeed.</summary>
@@ -111,7 +113,11 @@ internal sealed class RolloutClients
 
     private void Examine(RolloutPart part, RolloutClient client)
     {
-        if (part.Rollout.Options.IsRollback && client.Planner is { IsPlanned: true } planner)
+        if (client.Planner is { Stop.Reason: StopReason.Outage })
+        {
+            Scenarios.Require(_outages.ExamineStop(part));
+        }
+        else if (part.Rollout.Options.IsRollback && client.Planner is { IsPlanned: true } planner)
         {
             Scenarios.Require(_rollbacks.Examine(part, planner));
         }

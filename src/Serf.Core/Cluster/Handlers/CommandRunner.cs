@@ -37,7 +37,9 @@ internal sealed class CommandRunner(
     /// <summary>Starts a command for this node that has just arrived, or reports why not.</summary>
     public void Begin(HandlerInvocation invocation)
     {
-        CommandRun run = new((UserEvent)invocation.Event);
+        UserEvent command = (UserEvent)invocation.Event;
+        UserEvent? version = CheckRequest.NameIn(command) is { } name ? Records.VersionToCheck(name) : null;
+        CommandRun run = new(command, version?.Health!.Check) { CheckedVersion = version };
         string? rejection = Gate is null || CommandHost is null
             ? SignatureGate.NoCommands
             : CommandAdmission.RejectionAtBegin(run.Event, invocation.SelfName, _runs.Count);
@@ -129,6 +131,11 @@ internal sealed class CommandRunner(
             return new RunOutcome(failure) { IsFinal = true };
         }
 
+        if (RejectionOfCheck(script) is { } rejection)
+        {
+            return RunOutcome.Refused(rejection) with { IsFinal = true };
+        }
+
         if (Records.Check(script.Event) is { } outdated)
         {
             return outdated;
@@ -164,6 +171,12 @@ internal sealed class CommandRunner(
     {
         if (TryCompleteWithoutRun(script, invocation))
         {
+            return;
+        }
+
+        if (script.CheckedVersion is { } version)
+        {
+            LaunchCheck(script, invocation, version);
             return;
         }
 
@@ -213,6 +226,48 @@ internal sealed class CommandRunner(
     private static bool Excludes(CommandRun running, CommandRun next) =>
         running != next && running.IsRecorded && running.Event.IsDeploy == next.Event.IsDeploy;
 
+    /// <returns>Null unless the run is for a <see cref="CheckRequest"/>, and must not start.</returns>
+    private string? RejectionOfCheck(CommandRun run)
+    {
+        if (CheckRequest.NameIn(run.Event) is not { } name)
+        {
+            return null;
+        }
+
+        // Another rollout may have begun during the wait for the directory or the disk.
+        if (run.CheckedVersion is not { } version || version != Records.VersionToCheck(name))
+        {
+            return "no version with a check is in service here";
+        }
+
+        // The text is that of the deploy's signer, whose key may have been removed since.
+        return Gate!.IdentifyCommand(version).Rejection;
+    }
+
+    // The check runs as it did after the deploy, but for a plain command, so no record and no tag changes.
+    private void LaunchCheck(CommandRun run, HandlerInvocation invocation, UserEvent version)
+    {
+        CheckDirectory directory = new(version, Observer, Host, CommandHost!, Records.Directories);
+        run.CheckDirectory = directory;
+        directory.Prepare(error =>
+        {
+            HandlerOptions options = new(HealthWait.TryTimeOf(version.Health!.Timeout));
+            HandlerInvocation check =
+                directory.Enter(invocation with { Options = options, IsCheck = true, CheckedVersion = version });
+            run.RunningInvocation = check;
+
+            // Without its files it might fail, and that would look like an outage.
+            if ((error ?? directory.FileError) is { } cause)
+            {
+                Complete(run, check, RunOutcome.Refused(cause));
+            }
+            else if (!TryCompleteWithoutRun(run, check))
+            {
+                StartSynced(run, check, sync: null);
+            }
+        });
+    }
+
     private void StartProcess(CommandRun run, HandlerInvocation invocation)
     {
         Log(run, LogLevel.Info, "starting");
@@ -254,12 +309,25 @@ internal sealed class CommandRunner(
         Observer.Report(level, $"agent: {subject} {run.Event.Id} {signer}: {state}: {GoText.Quote(run.Command)}");
     }
 
+    private void ReleaseDirectory(CommandRun run)
+    {
+        // A check may have run in the directory of its deploy, which stays.
+        if (run.CheckDirectory is { } ofCheck)
+        {
+            ofCheck.Remove();
+            Records.Directories.OnChecked(run.CheckedVersion!);
+        }
+        else if (run.RunningInvocation!.Directory is { } path && !Records.TryPassOnDirectory(run.RunningInvocation))
+        {
+            CommandHost!.RemoveDirectory(path);
+        }
+    }
+
     private void Remove(CommandRun run)
     {
-        if (_runs.Remove(run) && run.RunningInvocation!.Directory is { } directory
-            && !Records.TryPassOnDirectory(run.RunningInvocation))
+        if (_runs.Remove(run))
         {
-            CommandHost!.RemoveDirectory(directory);
+            ReleaseDirectory(run);
         }
 
         EndRun(run);
@@ -281,6 +349,12 @@ internal sealed class CommandRun(UserEvent command, string? check = null)
 
     /// <summary>It is a batch or a deploy, and has become the node's record.</summary>
     public bool IsRecorded { get; set; }
+
+    /// <inheritdoc cref="HandlerInvocation.CheckedVersion"/>
+    public UserEvent? CheckedVersion { get; init; }
+
+    /// <summary>Null until the check of <see cref="CheckedVersion"/> is launched.</summary>
+    public CheckDirectory? CheckDirectory { get; set; }
 
     /// <summary>Commands must not wait for handlers. They have a limit of their own.</summary>
     public override int ProcessCount => 0;

@@ -30,6 +30,9 @@ internal sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, T
     /// <summary>The run is a try of the event's check. What it prints is not part of the event's output.</summary>
     public bool IsCheck { get; init; }
 
+    /// <summary>The deploy whose check runs for a <see cref="CheckRequest"/>; null for any other run.</summary>
+    public UserEvent? CheckedVersion { get; init; }
+
     /// <summary>The decision about that request; null if the name needs no signature.</summary>
     public Admission? Retry { get; init; }
 

@@ -49,7 +49,7 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
 
     /// <summary>The failure reason for a run that timed out.</summary>
     public static string LimitText(long milliseconds) =>
-        $"not finished within {GoDuration.ToText(TimeSpan.FromMilliseconds(milliseconds))}";
+        FailureText.TimeoutPrefix + GoDuration.ToText(TimeSpan.FromMilliseconds(milliseconds));
 
     public bool IsSuccess => Failure is null;
 

@@ -46,6 +46,9 @@ internal static class FailureText
 
     public const string Unchecked = "not checked yet";
 
+    /// <summary>The time limit of the run follows.</summary>
+    public const string TimeoutPrefix = "not finished within ";
+
     private const string RefusalPrefix = "refused: ";
     private const string EarlierPrefix = "; before: ";
     private const string StopPrefix = "stopped by ";

@@ -3,6 +3,7 @@ using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
+using static Serf.Rollouts.Verdicts.ServerFailure;
 
 namespace Serf.Rollouts.Verdicts;
 
@@ -12,41 +13,7 @@ internal sealed partial class KeptVerdict
     private const string Repeat = "Mend the cause, and repeat the command";
 
     // A repeat would be refused again, or would go on without the server that is down, and take the next one.
-    private bool MayRepeat => GoneDown.Count == 0 && (facts.Refusal.Length == 0 || facts.MayHaveChanged);
-
-    // The rollout has left servers untried, and those that have failed may be to blame.
-    private bool MayGoPast
-    {
-        get
-        {
-            if (facts is not { End: RolloutEnd.Failed, IsSuperseded: false, Failures: [_, ..], SoundCount: > 0 })
-            {
-                return false;
-            }
-
-            // The first needs -force, and the explanation of the second names -expect itself.
-            if (NeedsForce || facts.Stop == StopReason.NoSuccessSinceFailure)
-            {
-                return false;
-            }
-
-            // The next server would probably be lost too.
-            if (GoneDown.Count > 0 || facts.LooksLikeOutage)
-            {
-                return false;
-            }
-
-            // Only -force has work left on servers that have the kept version.
-            return !OthersHaveKeptVersion || facts is { Version.Details.IsForced: true, UnbegunCount: > 0 };
-        }
-    }
-
-    private bool OthersHaveKeptVersion => facts is { IsRepeat: true, Status.IsUnfinished: false }
-        && facts.Status.Nodes.TrueForAll(
-            node => node.State is KeptNode.Current or KeptNode.Down || facts.FailureOn(node.Name) is not null);
-
-    private List<ServerFailure> GoneDown =>
-        facts.End == RolloutEnd.Failed ? facts.Failures.FindAll(static one => one.HasGoneDown) : [];
+    private bool MayRepeat => facts.GoneDown.Count == 0 && (facts.Refusal.Length == 0 || facts.MayHaveChanged);
 
     // Why a plain repeat would not help.
     private List<string> Diagnosis()
@@ -63,11 +30,17 @@ internal sealed partial class KeptVerdict
             return [];
         }
 
-        if (GoneDown is [_, ..] down)
+        if (facts.GoneDown is [_, ..] down)
         {
             return [$"{facts.Label} may have taken down {NamesOf(down)}, and could do the same to the next server"];
         }
 
+        if (facts.IsOutage)
+        {
+            return Outage();
+        }
+
+        // No server has been asked, or no check shows the cause.
         if (facts.LooksLikeOutage)
         {
             return
@@ -77,7 +50,7 @@ internal sealed partial class KeptVerdict
             ];
         }
 
-        if (NeedsForce)
+        if (facts.NeedsForce)
         {
             return [Remedies.OutageFirst + ": with -force, a server is out of service until it passes"];
         }
@@ -86,84 +59,31 @@ internal sealed partial class KeptVerdict
         return facts.IsRollback && IsLog ? ["Mend the cause before you finish the rollback"] : [];
     }
 
-    // How to go on if a server is to blame, and not the version.
-    private List<string> WaysPast()
+    private List<string> Outage()
     {
-        if (!MayGoPast)
+        if (facts.Answer is not { HasPassed: false } answer)
         {
             return [];
         }
 
-        // Their tags do not show that the version still works.
-        if (OthersHaveKeptVersion && facts.Succeeded.Count == 0)
+        string failure = WithOutput(HeldNode.FailureOf(answer.Report), [answer.Report]);
+        List<string> lines =
+        [
+            $"The check fails on {answer.Node} too, which is in service: {failure}",
+            "Mend the cause first: this looks like an outage, as of a database",
+        ];
+
+        // A bad version that fails only after a while looks the same.
+        if (facts.IsRollback && !answer.HasWantedVersion)
         {
-            return WayPastFirstBatch();
+            lines.Add($"If the version on {answer.Node} is to blame instead, the rollback needs a lower -expect");
+        }
+        else if (!facts.IsRollback && !facts.IsRepeat && answer.HasWantedVersion)
+        {
+            lines.Add($"If {facts.Label} is to blame instead, go back now");
         }
 
-        if (facts.WorksSomewhere)
-        {
-            return [$"To go on in spite of a broken node, add -expect={facts.SoundCount}"];
-        }
-
-        if (facts.Failures.TrueForAll(static one => one.WasSick))
-        {
-            string way = WayWithout(facts.Failures, facts.SoundCount);
-            return [Remedies.OutageFirst, $"{NamesOf(facts.Failures)} had failed before too. {way}"];
-        }
-
-        // It has worked once. Only the user can tell whether it still does.
-        if (facts.IsRollback)
-        {
-            return [WayWithout(facts.Failures, facts.SoundCount)];
-        }
-
-        return facts.Failures.TrueForAll(HadFailedKeptVersion) ? WayPastFirstBatch() : [];
-    }
-
-    private bool HadFailedKeptVersion(ServerFailure server) => facts.Earlier is { IsUnfinished: false } earlier
-        && earlier.Nodes.Exists(node => node.Name == server.Node && node.State == KeptNode.Failed);
-
-    // A server that fails the rollback too will stop the next deploy.
-    private List<string> WaysPastAfter(KeptVerdict back)
-    {
-        if (!MayGoPast)
-        {
-            return [];
-        }
-
-        List<string> ways = WaysPast();
-
-        // One that has passed it is not broken, unless only the deploy has a check that would show it.
-        List<ServerFailure> broken = back.Facts.Failures;
-        if (!broken.Exists(one => facts.FailureOn(one.Node) is not null))
-        {
-            bool isUnchecked = facts.Version.Details?.Health is not null && back.Facts.Version.Details?.Health is null;
-            return isUnchecked && ways.Count > 0 && !broken.Exists(static one => one.HasServed)
-                ? [WayWithout(facts.Failures, facts.SoundCount)]
-                : [];
-        }
-
-        List<ServerFailure> further = broken.FindAll(one => one.HasServed && facts.FailureOn(one.Node) is null);
-        if (further.Count == 0)
-        {
-            return ways.Count > 0 ? ways : WayPastFirstBatch();
-        }
-
-        // The rollback has lost servers that the deploy had counted on, so this may be an outage.
-        int count = facts.SoundCount - further.Count;
-        return count > 0 && !further.Exists(static one => one.HasGoneDown) ? [WayWithout(broken, count)] : [];
-    }
-
-    // An outage looks the same as a broken server. If a second batch has failed too, it is the likelier cause.
-    private List<string> WayPastFirstBatch() => facts.Failures.TrueForAll(one => one.Event == facts.Failures[0].Event)
-        ? [Remedies.OutageFirst, WayWithout(facts.Failures, facts.SoundCount)]
-        : [];
-
-    private string WayWithout(List<ServerFailure> broken, int count)
-    {
-        string risk = count == 1 ? "the last server" : "further servers";
-        return $"If {facts.Label} works on the others, go on without {NamesOf(broken)}, at the risk of {risk}: "
-            + $"add -expect={count}";
+        return lines;
     }
 
     private List<string> Advice(bool rollsBack)
@@ -194,7 +114,7 @@ internal sealed partial class KeptVerdict
             return [MigrationAdvice(migration.Report), .. others];
         }
 
-        if (NeedsForce)
+        if (facts.NeedsForce)
         {
             return rollsBack ? [] : [ForceAdvice];
         }
@@ -238,7 +158,8 @@ internal sealed partial class KeptVerdict
             return [];
         }
 
-        string condition = facts.LooksLikeOutage ? "After the outage" : $"If only {facts.Label} is to blame";
+        string condition =
+            facts.IsOutage || facts.LooksLikeOutage ? "After the outage" : $"If only {facts.Label} is to blame";
         return [$"{kept.Label} is still kept. {condition}, go back: {next.Rollback(ArgumentsOf(kept.Label))}"];
     }
 
@@ -250,7 +171,7 @@ internal sealed partial class KeptVerdict
         }
 
         if (facts is { End: RolloutEnd.Failed, MayHaveChanged: false, Failures: [_, ..] }
-            && facts.Failures.TrueForAll(static one => one.Event is null && !ServerFailure.IsRefusal(one.Report)))
+            && facts.Failures.TrueForAll(static one => one.Event is null && !IsRefusal(one.Report)))
         {
             return
             [

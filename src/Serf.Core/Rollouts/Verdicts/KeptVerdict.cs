@@ -5,6 +5,7 @@ using Serf.Cluster.Health;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
 using Serf.Primitives.Text;
+using static Serf.Rollouts.Verdicts.ServerFailure;
 
 namespace Serf.Rollouts.Verdicts;
 
@@ -31,9 +32,6 @@ internal sealed partial class KeptVerdict(RolloutFacts facts, INextCommands next
 
     private string Fleet => FleetText.Of(facts, hasFailed: !IsLog || facts.End != RolloutEnd.Failed);
 
-    private bool NeedsForce =>
-        facts.IsRepeat && GoneDown.Count == 0 && facts.Failures.Exists(static one => one.WasSkipped);
-
     private string ForceAdvice => Remedies.CautionBeforeForce(facts.Earlier!)
         ?? "To install it again: " + next.Deploy("-force " + ArgumentsOf(facts.Label));
 
@@ -46,7 +44,7 @@ internal sealed partial class KeptVerdict(RolloutFacts facts, INextCommands next
             [.. Causes(), .. Summary($"{Title} is installed again on {NameList.Of(facts.Succeeded)}.")],
         _ =>
         [
-            .. MigrationNote(), .. Causes(), .. Diagnosis(), .. WaysPast(),
+            .. MigrationNote(), .. Causes(), .. Diagnosis(), .. new ExpectAdvice(facts).Lines(rollsBack),
             .. Summary($"{ErrorPrefix}{Title} {Outcome()}."), .. Advice(rollsBack),
         ],
     };
@@ -63,17 +61,18 @@ internal sealed partial class KeptVerdict(RolloutFacts facts, INextCommands next
         }
 
         // That rollback has only repeated the check.
-        if (NeedsForce && back.Facts.Failures is [_, ..] again && again.TrueForAll(static one => one.WasSkipped))
+        if (facts.NeedsForce && back.Facts.Failures is [_, ..] again && again.TrueForAll(static one => one.WasSkipped))
         {
             return [.. causes.Union(back.Causes()), .. Summary(failure + "."), ForceAdvice];
         }
 
         if (back.Facts.End is not (RolloutEnd.Kept or RolloutEnd.KeptWithoutSick))
         {
+            List<string> ways = new ExpectAdvice(back.Facts).Lines();
             return
             [
-                .. MigrationNote(), .. back.Causes(), .. Diagnosis(), .. back.Diagnosis(),
-                .. back.WaysPast().ConvertAll(static way => way + " to the rollback"),
+                .. MigrationNote(), .. back.Causes(), .. Diagnosis().Union(back.Diagnosis()),
+                .. ways.SkipLast(1), .. ways.TakeLast(1).Select(static way => way + " to the rollback"),
                 .. back.Summary($"{failure}, and its rollback to {back.Facts.Label} {back.Outcome()}."),
                 .. back.Advice(rollsBack: false),
             ];
@@ -81,10 +80,11 @@ internal sealed partial class KeptVerdict(RolloutFacts facts, INextCommands next
 
         List<string> lines = IsLog ? [back.KeptLine()] : [];
         lines.AddRange(causes.Union(back.Causes()));
-        lines.AddRange([.. Diagnosis(), .. WaysPastAfter(back)]);
+        lines.AddRange(Diagnosis().Union(back.Outage()));
+        lines.AddRange(new ExpectAdvice(facts with { Answer = back.Facts.Answer }).LinesAfter(back.Facts));
 
         // That rollback has passed over the servers whose tags show the version.
-        if (NeedsForce && back.Facts.Failures is [])
+        if (facts.NeedsForce && back.Facts.Failures is [])
         {
             string doubt = facts.UnbegunCount > 0 ? " Not all other servers were checked." : "";
             lines.Add($"{failure}, and is installed there again.{doubt}");
@@ -98,9 +98,6 @@ internal sealed partial class KeptVerdict(RolloutFacts facts, INextCommands next
         List<string> remains = back.Remains();
         return [.. lines, .. remains.Count > 0 ? remains : Details()];
     }
-
-    private static string NamesOf(IEnumerable<ServerFailure> failures) =>
-        NameList.Of(failures.Select(static one => one.Node).ToList());
 
     private string ArgumentsOf(string version) => $"{next.Quote(Name)} {next.Quote(version)}";
 
@@ -172,7 +169,8 @@ internal sealed partial class KeptVerdict(RolloutFacts facts, INextCommands next
     {
         string words = ArgumentsOf(facts.Label);
         string command = Remedies.IsRepeatedByRollback(facts.Version) ? next.Rollback(words) : next.Deploy(words);
-        return facts.Failures is [] ? [] : [$"Mend {NamesOf(facts.Failures)}, then run: {command}"];
+        string repair = facts.IsOutage ? "After the outage," : $"Mend {NamesOf(facts.Failures)}, then";
+        return facts.Failures is [] ? [] : [$"{repair} run: {command}"];
     }
 
     private List<string> Stranded() =>
@@ -225,7 +223,7 @@ internal sealed partial class KeptVerdict(RolloutFacts facts, INextCommands next
             return facts.MayHaveChanged ? verb : verb + ", and has changed no node";
         }
 
-        if (NeedsForce)
+        if (facts.NeedsForce)
         {
             return $"has failed its check on {NamesOf(facts.Failures.Where(static one => one.WasSkipped))}";
         }
@@ -258,7 +256,7 @@ internal sealed partial class KeptVerdict(RolloutFacts facts, INextCommands next
             text = WithOutput(text, [report]);
         }
 
-        return [.. lines, (IsLog ? "Error: " : "Cause: ") + text];
+        return [.. lines, (IsLog ? "Error: " : "Cause: ") + text + new ExpectAdvice(facts).AfterExplanation()];
     }
 
     private List<string> Details() =>

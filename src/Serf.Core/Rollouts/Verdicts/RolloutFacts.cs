@@ -48,6 +48,12 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
     /// <summary>Null unless the planner has stopped early.</summary>
     public StopReason? Stop { get; init; }
 
+    /// <inheritdoc cref="RolloutStop.HasWayPast"/>
+    public bool HasWayPast { get; init; }
+
+    /// <inheritdoc cref="OutageCheck.Answer"/>
+    public CheckAnswer? Answer { get; init; }
+
     /// <summary>Why it has failed; null if the results of the nodes say enough.</summary>
     public string? Explanation { get; init; }
 
@@ -94,6 +100,15 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
         }
     }
 
+    /// <summary>A repeat of the kept version has failed on a server that has only run its check.</summary>
+    public bool NeedsForce => IsRepeat && GoneDown.Count == 0 && Failures.Exists(static one => one.WasSkipped);
+
+    public List<ServerFailure> GoneDown =>
+        End == RolloutEnd.Failed ? Failures.FindAll(static one => one.HasGoneDown) : [];
+
+    /// <summary>A server in service has failed its check too.</summary>
+    public bool IsOutage => Answer is { HasPassed: false };
+
     /// <summary>A rollback fails where another version has failed, and also on a serving server, or on all.</summary>
     public bool LooksLikeOutage => IsRollback && End == RolloutEnd.Failed && Succeeded.Count == 0
         && Failures.Exists(static one => one is { WasSick: true, IsUntouched: false })
@@ -126,6 +141,8 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
             SoundCount = batches.SoundCount,
             Down = kept.Down,
             Stop = batches.Stop?.Reason,
+            HasWayPast = batches.Stop is { HasWayPast: true },
+            Answer = batches.OutageCheck.Answer,
             Explanation = batches.Stop?.Explanation,
             Migration = batches.Before,
         };

@@ -1,9 +1,11 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
+using Serf.Primitives.Text;
 
 namespace Serf.Rollouts.Verdicts;
 
@@ -46,6 +48,9 @@ internal sealed record ServerFailure(string Node, EventReport Report, EventId? E
             HasGoneDown = IsLostSinceEarlierTry(server)
                 || (MayBeToBlame(server) && (!server.IsAlive || server.Report!.State == RunState.Down)),
         };
+
+    public static string NamesOf(IEnumerable<ServerFailure> failures) =>
+        NameList.Of(failures.Select(static one => one.Node).ToList());
 
     public static bool IsRefusal(EventReport report) =>
         report.LastResults is [_, ..] results && results.TrueForAll(static one => one.Kind.IsRefusal);

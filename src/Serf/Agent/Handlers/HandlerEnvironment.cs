@@ -192,7 +192,7 @@ internal sealed unsafe class HandlerEnvironment
         return name.StartsWith(_settingPrefix);
     }
 
-    private bool AddEvent(HandlerInvocation invocation) => invocation.Event switch
+    private bool AddEvent(HandlerInvocation invocation) => (invocation.CheckedVersion ?? invocation.Event) switch
     {
         UserEvent user => Add("SERF_USER_EVENT="u8, user.Name.Span)
             && AddNumber("SERF_USER_LTIME="u8, user.LamportTime)

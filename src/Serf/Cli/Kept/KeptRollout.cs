@@ -36,6 +36,9 @@ internal sealed class KeptRollout : IProgressReporter
     private readonly ByteString _cluster;
     private readonly long _start = Environment.TickCount64;
 
+    // Null before the batches.
+    private Rollout? _rollout;
+
     /// <summary>Reads what the agent knows of the name.</summary>
     public KeptRollout(CliContext context, RpcClient client, SignFlag sign, ByteString name)
     {
@@ -53,6 +56,9 @@ internal sealed class KeptRollout : IProgressReporter
 
     /// <summary>The caller is to roll back after a failure. One that needs no rollback resets this.</summary>
     public bool RollsBack { get; set; }
+
+    /// <inheritdoc cref="RolloutOptions.IsAutomatic"/>
+    public bool IsAutomatic { get; set; }
 
     /// <inheritdoc cref="KeptPlanner.GuardOf" path="/returns"/>
     public static Expectation? GuardOf(RolloutFlags flags, Flag<string> expect) =>
@@ -103,6 +109,8 @@ internal sealed class KeptRollout : IProgressReporter
     {
         RolloutEnd end = RolloutEnd.Stopped;
         string refusal = "";
+        _rollout = rollout;
+        rollout.IsAutomatic = IsAutomatic;
         rollout.RepeatsKept = Planner.RepeatsKept;
         rollout.KeepEarly = () => KeepEarly(rollout);
         _context.Screen?.Begin(Planner.Version, Heading(), isFirst: Status is null);
@@ -267,6 +275,9 @@ internal sealed class KeptRollout : IProgressReporter
             case PublishStep publish:
                 Publish(publish);
                 break;
+            case ServiceCheckStep check:
+                _rollout!.Ask(check);
+                break;
             case UploadStep:
                 upload!.Send(_client, Planner.Target);
                 break;
@@ -349,7 +360,7 @@ internal sealed class KeptRollout : IProgressReporter
 
         try
         {
-            DoSteps(Planner.SurveyFailure(rollout.Planner));
+            DoSteps(Planner.SurveyFailure(rollout.Planner, RollsBack));
         }
         catch (RpcClientException)
         {

@@ -8,6 +8,7 @@ using Serf.Cli.Results;
 using Serf.Cli.Run;
 using Serf.Cli.Signing;
 using Serf.Cluster;
+using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -91,6 +92,9 @@ internal sealed class EventBatches(
                 break;
             case CheckStep check:
                 RunCheck(check);
+                break;
+            case ServiceCheckStep check:
+                RunServiceCheck(check);
                 break;
             default:
                 throw new UnreachableException();
@@ -231,20 +235,48 @@ internal sealed class EventBatches(
         });
     }
 
-    // It prints nothing and ends by itself, so a signal does not stop it. It has no tag filters, because the command
-    // may have changed the tags.
+    // It has no tag filters, because the command may have changed the tags.
     private void RunCheck(CheckStep check)
     {
         EventTarget target = EventTarget.Of(check.Nodes.ConvertAll(ByteString.FromText), [RolloutMark.CheckFilter])
             .With(new RemoteCommand((int)check.Timeout.TotalSeconds));
-        string id = client.Publish(sign.Sign(request with { Payload = ByteText.ToBytes(Check), Target = target }));
+        RunQuietly(
+            request with { Payload = ByteText.ToBytes(Check), Target = target },
+            (node, report) => check.Reports[node] = report);
+    }
+
+    private void RunServiceCheck(ServiceCheckStep check)
+    {
+        EventRequest command =
+            request with { Name = RemoteCommand.EventName, Payload = [.. CheckRequest.Text], Target = check.Target };
+        try
+        {
+            RunQuietly(command, (node, report) =>
+            {
+                if (node == check.Node)
+                {
+                    check.Report = report;
+                }
+            });
+        }
+        catch (RpcClientException exception) when (!exception.IsAway && !client.IsInterrupted)
+        {
+            check.Report = EventReport.FailureOfCommand(FailureText.Refusal(exception.Message));
+        }
+    }
+
+    // A check prints nothing and ends by itself, so a signal does not stop it.
+    private void RunQuietly(EventRequest command, Action<string, EventReport> take)
+    {
+        string id = client.Publish(sign.Sign(command));
+        TimeSpan timeout = TimeSpan.FromSeconds(command.Target!.Command!.TimeoutSeconds);
         FollowRunsRequest asked = new(
-            id, Follow: true, Retry: false, (check.Timeout + _silence).Ticks * TimeSpan.NanosecondsPerTick,
+            id, Follow: true, Retry: false, (timeout + _silence).Ticks * TimeSpan.NanosecondsPerTick,
             Limits.RunBurstOutputSizeMax)
         {
             UnknownTimeout = _silence.Ticks * TimeSpan.NanosecondsPerTick,
         };
-        client.ReadReports(asked, (node, report) => check.Reports[node] = report);
+        client.ReadReports(asked, take);
     }
 
     // Each batch starts only after the previous one has finished, so there is nothing to coalesce.

@@ -51,6 +51,9 @@ internal sealed class Rollout(
     /// <inheritdoc cref="RolloutOptions.IsWayBack"/>
     public bool IsWayBack { get; init; }
 
+    /// <inheritdoc cref="RolloutOptions.IsAutomatic"/>
+    public bool IsAutomatic { get; set; }
+
     /// <inheritdoc cref="RolloutOptions.KeptExpectation"/>
     public Expectation? KeptExpectation { get; init; }
 
@@ -135,6 +138,9 @@ internal sealed class Rollout(
 
         return false;
     }
+
+    /// <summary>For the verdict, after the last step of the <see cref="Planner"/>.</summary>
+    public void Ask(ServiceCheckStep step) => sender.Do(step, _planner);
 
     private void Close(bool isSuccess, string reason)
     {
@@ -260,6 +266,7 @@ internal sealed class Rollout(
             IsDryRun = isDryRun,
             Overlaps = Overlaps,
             IsWayBack = IsWayBack,
+            IsAutomatic = IsAutomatic,
         };
         _isAgentEarlier = members.Exists(
             one => MemberSelection.NameOf(one) == _options.EntryNode && !FleetSurvey.KeepsRecords(one));

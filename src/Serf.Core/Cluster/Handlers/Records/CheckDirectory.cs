@@ -18,6 +18,9 @@ internal sealed class CheckDirectory(
     // The command in whose directory the next try runs; null if the check has its own.
     private HandlerInvocation? _command;
 
+    /// <summary>Null, or why the directory lacks the files of the deploy.</summary>
+    public string? FileError { get; private set; }
+
     public HandlerInvocation Enter(HandlerInvocation check) =>
         check with { Directory = _command?.Directory ?? _path, FilePath = _command?.FilePath ?? _filePath };
 
@@ -63,7 +66,8 @@ internal sealed class CheckDirectory(
         observer.ReleaseFiles(claim);
 
         // Most checks need no file, and must not fail for a full disk.
-        if ((error ?? claim.Error) is { } cause)
+        FileError = error ?? claim.Error;
+        if (FileError is { } cause)
         {
             observer.Report(LogLevel.Warn, $"agent: The check of {userEvent.Name} runs without its files: {cause}");
         }

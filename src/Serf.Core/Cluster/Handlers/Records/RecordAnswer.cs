@@ -17,6 +17,7 @@ internal sealed record RecordAnswer(RunRecord? Last)
     private const ulong UnrecordedPastFlag = 8;
     private const ulong DurableFlag = 16;
     private const ulong VersionFlag = 32;
+    private const ulong CheckFlag = 64;
 
     /// <summary>The newest event that selects the node, begun or not; null if it remembers none.</summary>
     public RunMark? Accepted { get; init; }
@@ -39,6 +40,9 @@ internal sealed record RecordAnswer(RunRecord? Last)
     /// <summary>Its records outlive its agent.</summary>
     public bool IsDurable { get; init; }
 
+    /// <summary>Its deploy is in service, and has a check that it would run for a <see cref="CheckRequest"/>.</summary>
+    public bool OffersCheck { get; init; }
+
     /// <returns>Null if the node keeps no records.</returns>
     public static RecordAnswer? In(IReadOnlyList<HandlerResult> results)
     {
@@ -58,6 +62,7 @@ internal sealed record RecordAnswer(RunRecord? Last)
             Version = (flags & VersionFlag) == 0 ? 0 : fields.Number(),
             HasUnrecordedPast = (flags & UnrecordedPastFlag) != 0,
             IsDurable = (flags & DurableFlag) != 0,
+            OffersCheck = (flags & CheckFlag) != 0,
         };
         return fields.IsDamaged ? null : record;
     }
@@ -68,7 +73,7 @@ internal sealed record RecordAnswer(RunRecord? Last)
         Varint.Write(
             (Last is null ? 0 : LastFlag) | (Accepted is null ? 0 : AcceptedFlag) | (Seen is null ? 0 : SeenFlag)
             | (HasUnrecordedPast ? UnrecordedPastFlag : 0) | (IsDurable ? DurableFlag : 0)
-            | (Version == 0 ? 0 : VersionFlag),
+            | (Version == 0 ? 0 : VersionFlag) | (OffersCheck ? CheckFlag : 0),
             output);
         Last?.Write(output);
         Accepted?.Write(output);

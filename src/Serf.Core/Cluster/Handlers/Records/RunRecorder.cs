@@ -95,6 +95,9 @@ internal sealed class RunRecorder(
     public RecordedRun? EarlierRunOf(ByteString key) =>
         _table.Find(key) is { Run.IsOfEarlierAgent: true } slot ? slot.Run : null;
 
+    /// <returns>The deploy of this name; null unless it is in service here, and has a check.</returns>
+    public UserEvent? VersionToCheck(ByteString name) => VersionToCheckIn(_table.Find(RecordProbe.KeyOfDeploy(name)));
+
     public RecordAnswer Answer(EventId probe) =>
         new(_table.Find(probe) is { Run.Exists: true } slot ? slot.Run.ToRecord() : null)
         {
@@ -102,6 +105,7 @@ internal sealed class RunRecorder(
             Boot = _table.Boot,
             HasUnrecordedPast = _table.HasUnrecordedPast && _file is not null,
             IsDurable = _file is not null,
+            OffersCheck = VersionToCheckIn(_table.Find(probe)) is not null,
         };
 
     /// <returns>The most important first.</returns>
@@ -289,6 +293,11 @@ internal sealed class RunRecorder(
             Invariant.Holds(count == (slot.Run.State == RecordState.Unchecked ? 1 : 0), "an unchecked run has a check");
         }
     }
+
+    private static UserEvent? VersionToCheckIn(RecordTable.Slot? slot) =>
+        slot?.Run is { State: RecordState.Ok, Batch: { IsDeploy: true, Health.Check.Length: > 0 } deploy }
+            ? deploy
+            : null;
 
     private RecordSummary SummaryOf(RecordTable.Slot slot) =>
         RecordSummary.Of(slot.Key, slot.Run, IsRecent(slot.Run)) with { IsSlow = IsSlow(slot.Run) };

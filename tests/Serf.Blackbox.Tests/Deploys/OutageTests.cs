@@ -1,0 +1,82 @@
+using System;
+using System.IO;
+using Serf.Blackbox.Harness;
+using Serf.Blackbox.Invites;
+using Xunit;
+
+namespace Serf.Blackbox.Deploys;
+
+/// <summary>A server in service tells an outage from a sick server, by the check of its installed version.</summary>
+public sealed class OutageTests : DeployCluster
+{
+    [Fact]
+    public void An_automatic_rollback_leaves_the_last_server_alone_and_is_finished_after_the_outage()
+    {
+        Machine web1 = Server("web1", Web);
+        Machine web2 = Server("web2", Web);
+        string check = $"-check=test ! -e {PathOf("outage")} || ! echo no database";
+        Ship(web1, "v1", "-batch=1", check, "-check-timeout=1s");
+        string hold = Write("hold-web1-v2", "");
+        SerfProcess deploy = BeginAs("anna", web1, Words("v2", [Web, "-batch=1", check, "-check-timeout=1s", "-auto-rollback"]));
+        AwaitRun("web1", "v2");
+        string outage = Write("outage", "");
+        File.Delete(hold);
+
+        CliResult stopped = ResultOf(deploy);
+
+        AssertEnds(1, "fails on web2 too, which is in service: exit status 1: no database\n.*looks like an outage", stopped);
+        AssertEnds(1, "\nTo finish the rollback: serf rollback app v1\n$", stopped);
+        Assert.DoesNotContain("-expect=", stopped.Error, StringComparison.Ordinal);
+        Assert.Equal(("v1 v2", "v2"), (Runs("web2"), TagOf(web2)));
+        Assert.Null(TagOf(web2, "kept-failed"));
+        Assert.DoesNotMatch("failed on [^\"]*web2", web1.Cli("top", "-format=json").Output);
+        File.Delete(outage);
+        AssertEnds(0, "All 2 servers run v1", Anna(web1, "rollback", "app", "v1"));
+    }
+
+    [Fact]
+    public void A_sick_server_does_not_stop_it_because_the_check_has_its_directory_and_its_variables()
+    {
+        Machine web1 = Server("web1", Web);
+        Machine web2 = Server("web2", Web);
+        string[] flags =
+        [
+            "-batch=1", "-check-timeout=1s",
+            $"-check=echo $SERF_SELF_NAME >> {PathOf("checks")}; test -e $SERF_DEPLOY_VERSION -a ! -e {PathOf("sick-$SERF_SELF_NAME")}",
+        ];
+        const string Unpack = "touch $SERF_DEPLOY_VERSION";
+        AssertEnds(0, "Kept app v1", Anna(web1, ["deploy", "-auto-rollback", .. flags, "app", "v1", "--", Unpack]));
+        Assert.Equal(["web2", "web1"], Recorded("checks"));
+        Write("sick-web1", "");
+
+        CliResult undone = Anna(web1, ["deploy", "-auto-rollback", .. flags, "app", "v2", "--", Unpack]);
+
+        AssertEnds(1, "(?s)Running the check on web2, which is in service\nweb2: check passed\n.*Kept app v1", undone);
+        Assert.Equal("v1", TagOf(web2));
+    }
+
+    [Fact]
+    public void A_restarted_server_answers_with_new_copies_of_the_files_before_a_verdict_names_a_flag()
+    {
+        Machine web1 = Server("web1", Web);
+        Machine web2 = Server("web2", Web);
+        string script = Write("check.sh", $"test ! -e {PathOf("outage")}");
+        string[] flags = ["-batch=1", $"-file={script}", "-check=sh check.sh", "-check-timeout=1s", "-auto-rollback"];
+        Ship(web1, "v1", flags);
+        ShutDown(web1, web2);
+        Boot(web1);
+        AwaitRow(web1, 0, "app v1 - 2 of 2");
+        Write("fail-web2-v1", "");
+        Write("fail-web2-v2", "");
+
+        CliResult sick = Try(web1, "v2", flags);
+        Write("outage", "");
+        CliResult outage = Try(web1, "v2", flags);
+
+        AssertEnds(1, "(?s)web1: check passed\n.*add -expect=1\n", sick);
+        Assert.DoesNotContain("outage", sick.Error.Replace(Folder, "", StringComparison.Ordinal), StringComparison.Ordinal);
+        AssertEnds(1, "(?s)fails on web1 too.*\nAfter the outage, run: serf rollback app v1\n$", outage);
+        Assert.DoesNotContain("-expect", outage.Error, StringComparison.Ordinal);
+        Assert.Equal("v1", Runs("web1"));
+    }
+}
