@@ -47,7 +47,8 @@ deploy_with_one_script() {
 start_over() {
     [ "$is_untouched" = false ] || return 0
     say "Starting over"
-    for old in $members $balancer laptop; do power_off "$old"; done
+    # A server that has left the cluster may still run.
+    for file in "$directory"/*.pid; do power_off "$(basename "$file" .pid)"; done
     rm -rf "${directory:?}"/web? "$directory"/web?? "$directory/lb1" "$directory/laptop"
     follow_readme
 }
