@@ -22,6 +22,7 @@ for setting in START MIGRATE JOB; do require $setting '.+' 'a command in quotes'
 require WRITABLE '( *[^ ,/][^ ,]*)* *' "relative paths with spaces between them, such as 'storage log'"
 require CHECK_PATH '/[^ ]*' 'a path that starts with /'
 require DOMAIN '[A-Za-z0-9.-]+' 'one host name, such as www.example.com'
+if [ -n "${WATCHDOG:-}" ]; then require WATCHDOG 'yes|no' 'yes or no'; fi
 require JOB_TIME '([01][0-9]|2[0-3]):[0-5][0-9]' 'a time of the form HH:MM'
 if [ -n "${QUEUE:-}" ]; then
     require QUEUE '[A-Za-z0-9][A-Za-z0-9._-]*' 'one name without *, such as myapp-jobs'

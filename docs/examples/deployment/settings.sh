@@ -33,6 +33,8 @@ BATCH=1
 DRAIN_SECONDS=5
 # The wait before a server's second check, during which it gets requests again. The last batch has none.
 PAUSE_SECONDS=5
+# With yes, each server requests CHECK_PATH every two seconds after a release too, and the load balancer avoids it while that fails.
+WATCHDOG=no
 
 # The site's name in DNS, which must lead to the load balancer.
 DOMAIN=www.example.com

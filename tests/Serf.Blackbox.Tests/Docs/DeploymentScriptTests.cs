@@ -91,6 +91,23 @@ public sealed class DeploymentScriptTests : BlackboxTest
             _shell.Run("cat etc/nginx/conf.d/*.conf"));
     }
 
+    [Theory]
+    [InlineData("role=web,sick.@NAME@=yes", "role=web", " backup", "")]
+    [InlineData("role=web", "note=a  b,maintenance=yes", "", " backup")]
+    [InlineData("sick.other=yes", "note=maintenance=yes", "", "")]
+    [InlineData("sick.@NAME@=yes", "sick.@NAME@=yes", "", "")]
+    public void The_load_balancer_avoids_a_tagged_server_only_while_it_has_another(
+        string firstTags, string secondTags, string firstUse, string secondUse)
+    {
+        WriteScript("balancer/upstream");
+        Write("members", $"web1  127.0.0.1:7946  alive  {firstTags}\nweb2  127.0.0.2:7946  alive  {secondTags}\n");
+
+        Assert.Equal(
+            "upstream @NAME@ {\n"
+                + $"    server 127.0.0.1:@PORT@{firstUse};\n    server 127.0.0.2:@PORT@{secondUse};\n}}\n",
+            _shell.Run("sh script < members; cat etc/nginx/conf.d/*.conf"));
+    }
+
     /// <summary>Saves a file of the example as <c>script</c>, with its paths moved into the test's folder.</summary>
     private void WriteScript(string file) => Write(
         "script",

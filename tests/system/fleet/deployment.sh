@@ -17,6 +17,18 @@ adapt() {
     printf '%s\n' "$@" >>"$home/deploy/settings.sh"
 }
 
+# start_ids UNIT: prints an ID for each web server, which changes when the unit starts.
+start_ids() (
+    for host in $members; do inside "systemctl show -P InvocationID $1"; done
+)
+
+# nginx_lists NAME USED BACKUPS: waits until the list on lb1 has these numbers of servers.
+nginx_lists() (
+    host=lb1
+    list=/etc/nginx/conf.d/$1.conf
+    await "nginx uses $2 servers, and avoids $3" "[ \$(grep -c ':[0-9]*;' $list) = $2 ] && [ \$(grep -c backup $list) = $3 ]"
+)
+
 add_ci_login() {
     host=web1
     check 'admin exists' 'useradd -m admin && mkdir ~admin/.ssh && echo "admin ALL=(ALL) NOPASSWD: ALL" >/etc/sudoers.d/admin'

@@ -3,10 +3,10 @@
 # run.sh shares its variables with this file, and the systems expand what is in single quotes.
 # shellcheck shell=sh disable=SC2016,SC2034,SC2154
 
-# Prints an ID for each web server, which changes when the application starts.
-wiki_ids() (
-    for host in $members; do inside 'systemctl show -P InvocationID wiki'; done
-)
+# site_answers WHAT: each server would get several of these requests, and a sick one would fail them.
+site_answers() {
+    locally "$1" 'for n in $(seq 20); do curl -fsS --max-time 5 --cacert site.crt https://lb1/public/uploads/photo; done'
+}
 
 # wiki_serves PATH TEXT
 wiki_serves() {
@@ -82,9 +82,9 @@ add_ci_login
 echo w2 >"$home/build/version"
 run_ci_job w2 022
 wiki_serves version w2
-before=$(wiki_ids)
+before=$(start_ids wiki)
 run_ci_job w2 077
-[ "$before" = "$(wiki_ids)" ] || fail 'the repeated job has restarted the application'
+[ "$before" = "$(start_ids wiki)" ] || fail 'the repeated job has restarted the application'
 locally 'it is rolled back' 'serf rollback wiki-app'
 wiki_serves version w1
 wiki_serves public/uploads/photo cat
@@ -103,7 +103,7 @@ wiki_serves version w1
 
 say "Typing slips in the settings"
 for slip in "JOB_NAME='clean up'" JOB_TIME=2.30 PAUSE_SECONDS=5s MIGRATE= "WRITABLE='log, tmp'" "WRITABLE='log /tmp'" \
-    CHECK_PATH=version DOMAIN=https://lb1 "QUEUE='wiki.*'"; do
+    CHECK_PATH=version DOMAIN=https://lb1 WATCHDOG=true "QUEUE='wiki.*'"; do
     refuses "$slip" 'release.sh slip' "^${slip%%=*} in deploy/settings.sh must be"
 done
 refuses APP_USER=wkii 'configure.sh slip wiki.env' 'belongs to wiki, but APP_USER is wkii'
@@ -134,7 +134,41 @@ locally 'a certificate without its key is refused' '! sh deploy/balance.sh v2'
 said 'cannot load certificate key'
 locally 'the site is still up' "ssh lb1 sudo nginx -t && $is_secure"
 
-say "A dead site raises an alert"
+say "The watchdog takes a hanging server out of nginx's list"
+echo w1 >"$home/build/version"
+adapt WATCHDOG=yes
+locally 'it is deployed' 'sh deploy/release.sh watched'
+nginx_lists wiki 4 0
+host=web2
+check 'the application hangs' 'systemctl kill -s STOP wiki'
+nginx_lists wiki 3 1
+site_answers 'no request waits for it'
+host=web2
+check 'the journal has the cause' 'journalctl -u wiki-watchdog | grep "wiki is sick: .*timed out"'
+power_off web2
+switch_on web2
+booted web2
+await 'the tag has ended after a power cut' 'serf members -name=web2 -tag=kept.wiki-app=watched >/tmp/out && grep web2 /tmp/out && ! grep sick /tmp/out'
+nginx_lists wiki 4 0
+
+# The checked page fails on all servers, for longer than `serf watch -keep` would keep a list.
+say "An outage of the database does not empty the list"
+for host in $members; do inside 'mv /srv/wiki/version /srv/wiki/away'; done
+host=lb1
+await 'all are sick' '[ "$(serf members -tag=sick.wiki=yes | wc -l)" = 4 ]'
+nginx_lists wiki 4 0
+before=$(start_ids wiki)
+end=$(($(date +%s) + 70))
+while [ "$(date +%s)" -lt $end ]; do
+    site_answers 'other pages work' >/dev/null
+    sleep 2
+done
+nginx_lists wiki 4 0
+[ "$before" = "$(start_ids wiki)" ] || fail 'the application has restarted'
+for host in web1 web2 web4; do inside 'mv /srv/wiki/away /srv/wiki/version'; done
+nginx_lists wiki 3 1
+
+say "A sick server and a dead site raise alerts"
 add_prometheus
 install -D -m 644 "$home/site.crt" "$directory/web1/etc/ssl/certs/site.pem"
 add_heartbeat_service
@@ -149,6 +183,13 @@ check 'the good one stays, and other users cannot read it' \
     'cd /etc/prometheus && amtool check-config alertmanager.yml && ! su anna -c "cat alertmanager.yml"'
 prometheus_finds 'it scrapes all agents' 'sum(up{job="serf"}) == 5'
 prometheus_finds 'the site is up' 'probe_success == 1 unless on () ALERTS{alertname="SiteDown"}'
+prometheus_finds 'only web3 is sick' \
+    'ALERTS{alertname="ServerSick",alertstate="firing",instance="web3"} and on () count(up{job="sick"}) == 1'
+host=web3
+inside 'mv /srv/wiki/away /srv/wiki/version'
+nginx_lists wiki 4 0
+prometheus_finds 'that alert ends' 'absent(ALERTS{alertname="ServerSick"})'
+host=web1
 locally 'the application stops' 'serf run -tag=role=web -- systemctl stop wiki'
 prometheus_finds 'the certificate expires soon' 'ALERTS{alertname="SiteCertificateExpires"}'
 prometheus_finds 'the alert fires' 'ALERTS{alertname="SiteDown",alertstate="firing",instance="https://lb1/version"}'

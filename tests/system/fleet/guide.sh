@@ -93,6 +93,13 @@ step balancer
 balancer=lb1
 begin_load lb1:80
 
+say "Restart the application"
+before=$(start_ids myapp)
+step restart
+for id in $before; do
+    case $(start_ids myapp) in *"$id"*) fail 'a server has not restarted' ;; esac
+done
+
 say "Add, replace or remove a server"
 add_server web5
 step add
@@ -101,6 +108,25 @@ check 'it serves at once' '[ "$(curl -fsS localhost:8080)" = v4 ]'
 step remove
 forget web2
 serves v4 web2
+end_load
+[ "$failures" = 0 ] || fail "$failures requests have failed"
+
+# web3 misses the return to v4, and reboots. Its old version then answers with errors, so no request may reach it.
+say "Take a server out for maintenance"
+echo old >"$home/build/version"
+locally 'another version is kept' 'sh deploy/release.sh old -batch=100%'
+nginx_lists myapp 4 0
+begin_load lb1:80
+step maintenance
+nginx_lists myapp 3 0
+locally 'the others return to v4' 'serf rollback app v4'
+touch "$directory/web3/etc/breaks-old"
+power_off web3
+come_up web3
+step maintenance-end
+host=web3
+check 'it serves the kept version at once' '[ "$(curl -fsS localhost:8080)" = v4 ]'
+nginx_lists myapp 4 0
 end_load
 [ "$failures" = 0 ] || fail "$failures requests have failed"
 
@@ -136,6 +162,24 @@ done
 step alerts
 host=web1
 for one in $members lb1; do check "it can scrape $one" "curl -fsS $(address_of "$one"):7374/metrics | grep '^serf_ready 1'"; done
+
+# example.sh has an application that hangs, an outage of all servers, and the alert.
+say "Avoid a server whose application hangs"
+echo v4.1 >"$home/build/version"
+begin_load lb1:80
+step watchdog
+end_load
+[ "$failures" = 0 ] || fail "$failures requests have failed"
+host=web3
+check 'the application hangs' 'systemctl kill -s STOP myapp'
+nginx_lists myapp 3 1
+before=$(start_ids myapp)
+step sick
+said '^web3 .*sick.myapp=yes'
+[ "$(printf '%s\n' $before $(start_ids myapp) | sort -u | wc -l)" = 5 ] || fail 'not just one server has restarted'
+nginx_lists myapp 4 0
+locally 'a release without the watchdog returns' 'serf rollback -batch=100% app v4'
+for host in $members; do check 'it has no watchdog' '! systemctl cat myapp-watchdog && ! pgrep -f "sh [.]watchdog"'; done
 
 say "Add and remove people"
 locally 'bob has a key' 'ssh-keygen -q -t ed25519 -N "" -C bob@laptop -f bob
@@ -251,6 +295,10 @@ step handler
 for host in $members; do check 'the handler is configured' 'serf handlers | grep user:hello'; done
 locally 'the worker has stayed' 'serf event -wait myapp-jobs bob@example.com'
 
+# web5 fails in the next section.
+say "Act once when a server fails"
+step survivor
+
 say "Shut out a stolen server"
 locally 'a token is open' 'serf invite >token'
 exchange before
@@ -259,10 +307,13 @@ await 'web4 can send' 'serf history | grep before-from-web4'
 host=web4
 await 'web4 can read' 'serf history | grep before-from-web1'
 go_down web5
+await 'a survivor has acted' 'serf history -name=failed-web5 | grep "ended on .*: exit status 0"'
 step stolen
 key=$(cat "$home/new.key")
 forget web4
 is_shut_out after web1 web3 lb1
+actions=$(for host in web1 web3 web4 lb1; do inside 'journalctl -q -t failure -o cat'; done | grep web5 || :)
+[ "$actions" = 'web5 has failed' ] || fail "not just one survivor has acted: $actions"
 host=lb1
 await 'the load balancer has dropped web4' 'grep -cF 10.0.0.4: /etc/nginx/conf.d/myapp.conf | grep -x 0'
 locally 'the token is worthless' '! ssh web4 sudo serf join -timeout=5s - <token'
@@ -290,6 +341,7 @@ refuses_bob web6
 say "Remove an application"
 step app-removal
 for host in $members; do check 'the application is gone' '! systemctl is-active myapp && [ ! -e /etc/myapp.env ]'; done
+await 'its watchdog is gone' '! pgrep -f "sh [.]watchdog" && [ ! -e /etc/systemd/system/myapp-watchdog.service ]'
 await 'its worker is gone' '! serf handlers | grep myapp-jobs && ! pgrep -u webapp'
 await 'its tags are gone' '! serf members | grep -e kept.app -e kept.config'
 

@@ -7,6 +7,12 @@ groups:
     annotations:
       summary: "{{ $labels.instance }} does not answer, or answers with an error"
       description: Read the journals of the application and of nginx, and check the certificate.
+  - alert: ServerSick
+    expr: up{job="sick"}
+    for: 1m
+    annotations:
+      summary: "The application on {{ $labels.instance }} hangs, or answers with an error"
+      description: Read the journals of the application and of its watchdog there. If only this server is sick, restart the application.
   - alert: SiteNotProbed
     expr: up{job="site"} == 0
     for: 5m

@@ -121,11 +121,12 @@ crash_shop() {
 }
 
 # From v4 on, app.py serves again, because the servers that join later have no Django.
+# That version is later restarted behind the load balancer, so it drains.
 try_version() {
     say "Try a version on one server"
     others=$(echo "$members" | sed 's/ web3//')
     echo v4 >"$shop/version"
-    adapt "START='python3 app.py'"
+    adapt "START='python3 app.py'" DRAIN_SECONDS=3
     step trial
     said 'app v4 is on trial on web3; v3 stays kept'
     serves v4 web3
