@@ -1,4 +1,5 @@
 using System;
+using System.Globalization;
 using System.Text;
 using Serf.Primitives;
 
@@ -6,7 +7,8 @@ namespace Serf.Cluster;
 
 /// <summary>
 /// The end of a keyed job's name on the wire (<c>docs/protocol/queue.md#keys</c>). It follows from the name, the key
-/// and the payload alone, so the IDs of equal sends have the same hash.
+/// and the payload alone, so the IDs of equal sends have the same hash. Sends that differ only in their delays have the
+/// same mark.
 /// </summary>
 /// <remarks>
 /// A <see cref="SenderMark"/> is too short to tell a million keys apart, and earlier releases would take any new
@@ -31,7 +33,7 @@ internal static class KeyMark
     public static ByteString AddTo(ReadOnlySpan<byte> wireName, ReadOnlySpan<byte> key, ReadOnlySpan<byte> payload)
     {
         using ByteBuffer nameAndKey = new();
-        Varint.WriteText(wireName, nameAndKey);
+        Varint.WriteText(WithoutDelay(wireName), nameAndKey);
         nameAndKey.Write(key);
         ulong first = _first.Of(nameAndKey.Written, payload);
         ulong second = _second.Of(nameAndKey.Written, payload);
@@ -41,4 +43,31 @@ internal static class KeyMark
 
     public static bool IsIn(ReadOnlySpan<byte> wireName) =>
         SenderMark.IsIn(wireName) && wireName[..^SenderMark.Size].EndsWith(_filterEnd);
+
+    /// <param name="keyed">A name with the mark.</param>
+    /// <returns>The second half of the digest; 0 if it is not valid.</returns>
+    public static ulong DigestIn(ReadOnlySpan<byte> keyed)
+    {
+        const int DigitCount = 16;
+        ReadOnlySpan<byte> start = keyed[..^(SenderMark.Size + _filterEnd.Length)];
+        ReadOnlySpan<byte> digits = start[Math.Max(start.Length - DigitCount, 0)..];
+        return ulong.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong digest)
+            ? digest
+            : 0;
+    }
+
+    /// <param name="wireName">As for <see cref="AddTo"/>.</param>
+    /// <returns>The name that the job would have without a delay.</returns>
+    public static ReadOnlySpan<byte> WithoutDelay(ReadOnlySpan<byte> wireName)
+    {
+        int targetStart = wireName.IndexOf(EventTarget.Separator);
+        if (targetStart < 0 || !JobDelay.MayBeIn(wireName))
+        {
+            return wireName;
+        }
+
+        ByteString target = EventTarget.In(ByteString.Copy(wireName)).BytesWithoutDelay();
+        byte[] name = [.. wireName[..targetStart], .. target.Span];
+        return name;
+    }
 }

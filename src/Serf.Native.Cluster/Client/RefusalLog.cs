@@ -24,7 +24,8 @@ internal sealed class RefusalLog(ILog log)
         if (reply.Warning is { } warning && Interlocked.Exchange(ref logged, minute) != minute)
         {
             ByteString name = EventTarget.NameIn(Signature.TakeFrom(wireName, out _));
-            log.Write(LogLevel.Warn, $"serf: {GoText.Quote(name.Span)} was sent, but {warning}");
+            string outcome = reply.IsRepeat ? "was not sent again:" : "was sent, but";
+            log.Write(LogLevel.Warn, $"serf: {GoText.Quote(name.Span)} {outcome} {warning}");
         }
     }
 }

@@ -30,6 +30,12 @@ internal sealed class ClusterClock(NodeContext node, IMemberView members, Absent
     // Bounds that are further apart come from clocks that disagree.
     private const long SpreadTicksMax = 5 * TimeSpan.TicksPerSecond;
 
+    // Delays are exact to a second, so clocks that are closer agree.
+    private const long AgreementTicksMax = TimeSpan.TicksPerSecond;
+
+    // After a reboot, this leaves time for members to return and for the clock to be set. They may also be dead.
+    private static readonly TimeSpan _confirmationTime = TimeSpan.FromMinutes(10);
+
     // No report comes when a member is no longer expected back.
     private static readonly TimeSpan _countLifetime = TimeSpan.FromSeconds(1);
 
@@ -39,12 +45,17 @@ internal sealed class ClusterClock(NodeContext node, IMemberView members, Absent
     private readonly List<ClusterMember> _unread = [];
     private Instant _countedUntil = Instant.LongAgo;
     private Instant _askAt = Instant.LongAgo;
+    private Instant _unconfirmedUntil = Instant.LongAgo;
     private bool _missesMembers;
+    private bool _hasMembers;
 
     // Among this many clocks, one is right.
     private int _safeCount;
     private long _ownLead;
     private int _jumpCount;
+
+    // What most clocks showed when they outvoted this node's. It votes in that one's place, also when they are gone.
+    private ClockReading? _correction;
 
     // A lower bound that needs no member.
     private long _leastLead = long.MinValue;
@@ -54,6 +65,22 @@ internal sealed class ClusterClock(NodeContext node, IMemberView members, Absent
 
     /// <summary>The clocks that have to be known, this node's included.</summary>
     public int Quorum { get; private set; }
+
+    private long OwnLower => _correction?.Lower ?? _ownLead;
+
+    private long OwnUpper => _correction?.Upper ?? (_ownLead + TimeSpan.TicksPerMillisecond);
+
+    // So many of the known clocks decide, counted from the fastest for the lower bound, and from the slowest for the
+    // upper one. In a tie, the bounds therefore have both sides between them.
+    private int DecidingCount => Math.Max(_safeCount, ((_lowers.Count + 1) / 2) + 1);
+
+    private int LowerIndex => _lowers.Count + 1 - DecidingCount;
+
+    private int UpperIndex => DecidingCount - 1;
+
+    private bool HasUpperBound => _uppers.Count + 1 >= Quorum;
+
+    public void Start(Instant now) => _unconfirmedUntil = now + _confirmationTime;
 
     /// <summary>A member has answered a ping.</summary>
     public void Record(ByteString name, TimeSpan roundTrip, long wallTime, Instant now)
@@ -80,22 +107,39 @@ internal sealed class ClusterClock(NodeContext node, IMemberView members, Absent
         return _lowers.Count + 1 >= Quorum && (_missesMembers || !AwaitsCluster(now));
     }
 
+    /// <summary>The node has started lately, has or expects members, and has read none of their clocks.</summary>
+    public bool IsUnconfirmed(Instant now)
+    {
+        Count(now);
+        return now < _unconfirmedUntil && _lowers.Count == 0 && (_hasMembers || AwaitsCluster(now));
+    }
+
     /// <returns>A time that has passed for certain, in milliseconds since 1970.</returns>
     public long EarliestTime(Instant now) => (LowerLead(now) + TicksOf(now)) / TimeSpan.TicksPerMillisecond;
 
     /// <returns>A time that has not passed yet; null if too few clocks are known to agree.</returns>
     public long? LatestTime(Instant now)
     {
-        if (!IsKnown(now) || _uppers.Count + 1 < Quorum)
+        if (!IsKnown(now) || !HasUpperBound)
         {
             return null;
         }
 
-        int rank = Math.Max(_safeCount, (_uppers.Count + 2) / 2);
+        // Unless the clocks are tied, those that are missing can settle a disagreement.
         long lower = LowerLead(now);
-        long upper = Math.Max(lower, ValueAt(rank - 1, _uppers, _ownLead + TimeSpan.TicksPerMillisecond));
-        return upper - lower > SpreadTicksMax ? null : ((upper + TicksOf(now)) / TimeSpan.TicksPerMillisecond) + 1;
+        long upper = Math.Max(lower, ValueAt(UpperIndex, _uppers, OwnUpper));
+        bool isTie = _uppers.Count % 2 == 1 && DecidingCount > _safeCount;
+        if (upper - lower > SpreadTicksMax && !isTie)
+        {
+            return null;
+        }
+
+        return ((upper + TicksOf(now)) / TimeSpan.TicksPerMillisecond) + 1;
     }
+
+    /// <returns>How far the clocks of the latest time are ahead of those of the earliest; zero if they agree.</returns>
+    public TimeSpan Disagreement(Instant now) =>
+        IsKnown(now) && HasUpperBound ? TimeSpan.FromTicks(GapWith(OwnLower, OwnUpper)) : TimeSpan.Zero;
 
     /// <returns>When <see cref="EarliestTime"/> reaches a time, or has reached it.</returns>
     public Instant InstantOf(long time, Instant now)
@@ -139,11 +183,32 @@ internal sealed class ClusterClock(NodeContext node, IMemberView members, Absent
     {
         if (!IsKnown(now))
         {
-            return Math.Max(_leastLead, LeadOf(wallTime: 0, now));
+            // After a tie, a send time may be that of a fast clock.
+            return Math.Max(Math.Min(_leastLead, OwnLower), LeadOf(wallTime: 0, now));
         }
 
-        int count = _lowers.Count + 1;
-        return ValueAt(count - Math.Max(_safeCount, (count / 2) + 1), _lowers, _ownLead);
+        return ValueAt(LowerIndex, _lowers, OwnLower);
+    }
+
+    // The least distance between the deciding clocks, whatever the round trips were.
+    private long GapWith(long ownLower, long ownUpper)
+    {
+        long gap = ValueAt(UpperIndex, _lowers, ownLower) - ValueAt(LowerIndex, _uppers, ownUpper);
+        return gap > AgreementTicksMax ? gap : 0;
+    }
+
+    private void JudgeOwnClock()
+    {
+        // Without a majority, the last one stands.
+        if (_uppers.Count == 0 || !HasUpperBound || GapWith(_ownLead, _ownLead) > 0)
+        {
+            return;
+        }
+
+        long lower = ValueAt(LowerIndex, _lowers, _ownLead);
+        long upper = ValueAt(UpperIndex, _uppers, _ownLead);
+        bool isOutvoted = Math.Abs(_ownLead - Math.Clamp(_ownLead, lower, upper)) > AgreementTicksMax;
+        _correction = isOutvoted ? new ClockReading(lower, upper, _jumpCount) : null;
     }
 
     // The clock was set, or the machine has slept and its monotonic clock has stood still.
@@ -153,6 +218,7 @@ internal sealed class ClusterClock(NodeContext node, IMemberView members, Absent
         if (Math.Abs(lead - _ownLead) >= JumpTicksMin)
         {
             _jumpCount++;
+            _correction = null;
             OnMembersChanged();
         }
 
@@ -173,6 +239,7 @@ internal sealed class ClusterClock(NodeContext node, IMemberView members, Absent
         int liveCount = 1 + others.FindAll(IsLive).Count;
         int allCount = 1 + others.Count + absent.Unseen(now).Count;
         _missesMembers = allCount > liveCount;
+        _hasMembers = allCount > 1;
         _safeCount = Math.Max((liveCount + 1) / 2, Math.Min((allCount + 1) / 2, AbsentQuorumMax));
         Quorum = Math.Max(_safeCount, (liveCount / 2) + 1);
         _unread.Clear();
@@ -183,6 +250,7 @@ internal sealed class ClusterClock(NodeContext node, IMemberView members, Absent
         List<ClusterMember> bounding = read.Count + 1 >= Quorum ? read : others.FindAll(one => one.Clock is not null);
         Fill(_uppers, read.ConvertAll(static member => member.Clock!.Value.Upper));
         Fill(_lowers, bounding.ConvertAll(static member => member.Clock!.Value.Lower));
+        JudgeOwnClock();
     }
 
     private static void Fill(List<long> sorted, List<long> values)

@@ -101,6 +101,7 @@ internal sealed class DelayedSender(
             SentAt = unsent.Origin.SentAt,
             Lifetime = LifetimeOf(call.Order.Lifetime, unsent.Delay),
         };
+        TimeSpan disagreement = Clock.Disagreement(now);
         if (order.Key.IsEmpty)
         {
             bool hasTarget = !unsent.WholeTarget.IsEmpty;
@@ -113,10 +114,14 @@ internal sealed class DelayedSender(
 
         void End(EventReceipt receipt, EventRejection? error)
         {
-            if (error is null)
+            if (error is null && !receipt.IsRepeat)
             {
-                long dueAt = receipt.IsRepeat ? table.Find(receipt.Id)?.DueAt ?? 0 : unsent.DueAt;
-                receipt = receipt with { DueAt = dueAt, Warning = WarningOf(unsent) };
+                receipt = receipt with { DueAt = unsent.DueAt, Warning = WarningOf(unsent, disagreement) };
+            }
+            else if (error is null)
+            {
+                // The first job has its own time, and if it has ended, nothing else matters.
+                receipt = receipt with { Warning = receipt.Warning ?? WarningOf(unsent, disagreement: default) };
             }
 
             call.OnCompleted(receipt, error);
@@ -183,9 +188,17 @@ internal sealed class DelayedSender(
             + $"and '{workers[0].Member.Name}' runs {workers[0].Member.Release}";
     }
 
-    private string? WarningOf(UserEvent job)
+    private string? WarningOf(UserEvent job, TimeSpan disagreement)
     {
         List<string> warnings = [];
+        if (disagreement > TimeSpan.Zero)
+        {
+            // A duration ends at 292 years.
+            TimeSpan late = TimeSpan.FromSeconds(Math.Round(disagreement.TotalSeconds));
+            string text = late.Days >= 2 ? $"{late.Days} days" : GoDuration.ToText(late);
+            warnings.Add($"the members' clocks disagree, so the job may be {text} late. 'serf top' names the clocks");
+        }
+
         if (peers.All.Find(static peer => MayReturn(peer)
             && peer.Member.Release is { IsKnown: true, RunsDelayedJobs: false }) is { Member: { } earlier })
         {

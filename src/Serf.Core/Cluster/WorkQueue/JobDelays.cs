@@ -19,6 +19,7 @@ internal sealed class JobDelays(NodeContext node, JobTable table, Action<Job, In
     private static readonly TimeSpan _warningDelay = TimeSpan.FromSeconds(10);
 
     private Instant _nextAt = Instant.LongAgo;
+    private Instant _startedAt = Instant.LongAgo;
     private Instant _unknownSince = Instant.Never;
     private bool _hasWarned;
 
@@ -33,6 +34,8 @@ internal sealed class JobDelays(NodeContext node, JobTable table, Action<Job, In
     /// <summary>The table has been read from the journal.</summary>
     public void OnStarted(Instant now)
     {
+        _startedAt = now;
+        Clock.Start(now);
         foreach (JobQueue queue in table.Queues)
         {
             if (queue.Delayed.ById.Max is { } newest)
@@ -55,7 +58,7 @@ internal sealed class JobDelays(NodeContext node, JobTable table, Action<Job, In
     public static string WaitOf(Job delayed, NodeContext node, Instant now)
     {
         ClusterClock clock = node.Observer.Clock;
-        bool isLate = delayed.DueAt <= node.WallTime && !clock.IsKnown(now);
+        bool isLate = delayed.DueAt <= node.WallTime && LacksClocks(clock, now);
         return isLate ? $"the clocks of {Math.Max(clock.Quorum, 2)} members" : "";
     }
 
@@ -68,27 +71,47 @@ internal sealed class JobDelays(NodeContext node, JobTable table, Action<Job, In
         bool isOverdue = false;
         foreach (JobQueue queue in table.Queues)
         {
-            for (int count = 0; count < CountMax && queue.Delayed.Next is { } job && job.DueAt <= time; count++)
+            for (int count = 0; count < CountMax && queue.Delayed.Next is { } job; count++)
             {
+                if (MillisecondsLeft(job, time, now) > 0)
+                {
+                    break;
+                }
+
                 table.Open(job);
                 onDue(job, now);
             }
 
             if (queue.Delayed.Next is { } next)
             {
-                double milliseconds = Math.Clamp(next.DueAt - time, 1, _interval.TotalMilliseconds);
+                double milliseconds = Math.Clamp(MillisecondsLeft(next, time, now), 1, _interval.TotalMilliseconds);
                 _nextAt = Instant.Min(_nextAt, now + TimeSpan.FromMilliseconds(milliseconds));
                 isOverdue |= next.DueAt <= Node.WallTime;
             }
         }
 
-        Report(isLate: isOverdue && !Clock.IsKnown(now), now);
+        Report(isLate: isOverdue && LacksClocks(Clock, now), now);
+    }
+
+    private static bool LacksClocks(ClusterClock clock, Instant now) => !clock.IsKnown(now) || clock.IsUnconfirmed(now);
+
+    private double MillisecondsLeft(Job job, long time, Instant now)
+    {
+        long byClocks = job.DueAt - time;
+        if (!Clock.IsUnconfirmed(now))
+        {
+            return byClocks;
+        }
+
+        // Whatever a clock shows, the delay has passed once this agent has had the job for that long.
+        Instant certainAt = Instant.Max(job.AddedAt, _startedAt) + job.Event.Delay;
+        return Math.Max(byClocks, (certainAt - now).TotalMilliseconds);
     }
 
     private void Report(bool isLate, Instant now)
     {
         _unknownSince = isLate ? Instant.Min(_unknownSince, now) : Instant.Never;
-        _hasWarned &= !Clock.IsKnown(now);
+        _hasWarned &= LacksClocks(Clock, now);
         if (!_hasWarned && _unknownSince + _warningDelay <= now)
         {
             _hasWarned = true;

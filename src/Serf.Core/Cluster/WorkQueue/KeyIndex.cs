@@ -7,7 +7,7 @@ namespace Serf.Cluster.WorkQueue;
 
 /// <summary>
 /// Finds the jobs of a <see cref="JobTable"/> that have a <see cref="KeyMark"/>, without their Lamport times
-/// (<c>docs/protocol/queue.md#keys</c>). It has nothing that the table lacks, so no file holds it.
+/// (<c>docs/protocol/queue.md#keys</c>). It is built from the table, so no file holds it.
 /// </summary>
 internal sealed class KeyIndex
 {
@@ -21,6 +21,11 @@ internal sealed class KeyIndex
     private readonly Dictionary<ulong, Job> _open = [];
     private readonly Dictionary<ulong, (ulong First, ulong Last)> _ended = [];
     private readonly PriorityQueue<ulong, ulong> _endedByTime = new();
+
+    // The hash of an ID covers the delay, and the digest does not. A tombstone has no digest, so of the ended jobs,
+    // only those are here that this index has seen open.
+    private readonly Dictionary<ulong, ulong> _delayedHashes = [];
+    private readonly Queue<ulong> _closedDigests = new();
 
     public KeyIndex(IEnumerable<Job> jobs, CompletionIndex completions)
     {
@@ -41,22 +46,13 @@ internal sealed class KeyIndex
     }
 
     /// <param name="wireName">With its <see cref="KeyMark"/>.</param>
-    /// <returns>The ID of the first such job; null if there is none.</returns>
+    /// <returns>The ID of the first such job, or of a delayed one with its mark; null if there is none.</returns>
     public EventId? Find(ByteString wireName, byte[]? payload)
     {
-        EventId wanted = EventId.Of(0, wireName.Span, payload);
-        ulong? time = null;
-        if (_ended.TryGetValue(CompletionIndex.HashBitsOf(wanted), out (ulong First, ulong Last) ended))
-        {
-            time = ended.First;
-        }
-
-        if (_open.TryGetValue(wanted.Hash, out Job? job) && wireName.Equals(job.Packed.WireName))
-        {
-            time = Math.Min(time ?? ulong.MaxValue, job.Id.Time);
-        }
-
-        return time is null ? null : wanted with { Time = time.Value };
+        ulong digest = KeyMark.DigestIn(wireName.Span);
+        EventId? equal = Find(EventId.Of(0, wireName.Span, payload).Hash, digest);
+        EventId? delayed = FindDelayed(digest);
+        return equal is null || delayed?.Time < equal.Value.Time ? delayed : equal;
     }
 
     public void AddOpen(Job job)
@@ -70,14 +66,34 @@ internal sealed class KeyIndex
         {
             _open[job.Id.Hash] = job;
         }
+
+        if (job.HasDelay)
+        {
+            ulong digest = KeyMark.DigestIn(job.Packed.WireName);
+            if (FindDelayed(digest) is not { } first || EventId.Compare(job.Id, first) < 0)
+            {
+                _delayedHashes[digest] = job.Id.Hash;
+            }
+        }
     }
 
     public void RemoveOpen(Job job)
     {
-        if (_open.GetValueOrDefault(job.Id.Hash) == job)
+        if (_open.GetValueOrDefault(job.Id.Hash) != job)
         {
-            _open.Remove(job.Id.Hash);
-            _open.TrimIfSparse();
+            return;
+        }
+
+        _open.Remove(job.Id.Hash);
+        _open.TrimIfSparse();
+        if (job.HasDelay)
+        {
+            _closedDigests.Enqueue(KeyMark.DigestIn(job.Packed.WireName));
+        }
+
+        if (_closedDigests.Count > EndedCountMax)
+        {
+            ForgetDelayed(_closedDigests.Dequeue());
         }
     }
 
@@ -107,6 +123,35 @@ internal sealed class KeyIndex
         {
             _ended.Remove(hashBits);
             AddEnded(hashBits, time);
+        }
+    }
+
+    private EventId? Find(ulong hash, ulong digest)
+    {
+        EventId wanted = new(0, hash);
+        ulong? time = null;
+        if (_ended.TryGetValue(CompletionIndex.HashBitsOf(wanted), out (ulong First, ulong Last) ended))
+        {
+            time = ended.First;
+        }
+
+        if (_open.TryGetValue(hash, out Job? job) && KeyMark.DigestIn(job.Packed.WireName) == digest)
+        {
+            time = Math.Min(time ?? ulong.MaxValue, job.Id.Time);
+        }
+
+        return time is null ? null : wanted with { Time = time.Value };
+    }
+
+    private EventId? FindDelayed(ulong digest) =>
+        _delayedHashes.TryGetValue(digest, out ulong hash) ? Find(hash, digest) : null;
+
+    // A job that has got another Lamport time is open again.
+    private void ForgetDelayed(ulong digest)
+    {
+        if (_delayedHashes.TryGetValue(digest, out ulong hash) && !_open.ContainsKey(hash))
+        {
+            _delayedHashes.Remove(digest);
         }
     }
 

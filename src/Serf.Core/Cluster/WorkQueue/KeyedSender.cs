@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Events;
+using Serf.Cluster.History;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -19,6 +20,7 @@ internal sealed class KeyedSender(
     private static readonly TimeSpan _postponeInterval = TimeSpan.FromMilliseconds(10);
 
     // The jobs on their way to the disk, which the table lacks, with the calls that have repeated them.
+    // The names have no delays.
     private readonly Dictionary<ByteString, List<Action<EventReceipt, EventRejection?>>> _unwritten =
         new(ByteString.Comparer);
 
@@ -60,22 +62,27 @@ internal sealed class KeyedSender(
         // The same nodes in another order must not make another job.
         if (unsent.Target is { Nodes.Count: > 1 })
         {
-            // Unlike that of the event, this target has the files and the delay.
-            EventTarget target = EventTarget.In(order.WireName);
-            List<ByteString> nodes = [.. target.Nodes];
-            nodes.Sort(static (left, right) => left.CompareTo(right));
-            order = order with { WireName = target.WithNodes(nodes).AddTo(EventTarget.NameIn(order.WireName)) };
+            order = order with { WireName = WithSortedNodes(order.WireName) };
         }
 
         // A repeat needs no room, so it is answered before anything can refuse it.
         ByteString keyed = KeyMark.AddTo(order.WireName.Span, order.Key.Span, order.Payload);
-        if (table.Keys.Find(keyed, order.Payload) is { } first)
+        ByteString undelayed = unsent.IsDelayed
+            ? KeyMark.AddTo(KeyMark.WithoutDelay(order.WireName.Span), order.Key.Span, order.Payload)
+            : keyed;
+        EventId? known = table.Keys.Find(keyed, order.Payload);
+        if (known is null && unsent.IsDelayed)
+        {
+            known = table.Keys.Find(undelayed, order.Payload);
+        }
+
+        if (known is { } first)
         {
             ConfirmRepeat(first, onCompleted);
             return;
         }
 
-        if (_unwritten.TryGetValue(keyed, out List<Action<EventReceipt, EventRejection?>>? repeats))
+        if (_unwritten.TryGetValue(undelayed, out List<Action<EventReceipt, EventRejection?>>? repeats))
         {
             repeats.Add(onCompleted);
             _repeatCount++;
@@ -88,8 +95,8 @@ internal sealed class KeyedSender(
             return;
         }
 
-        _unwritten.Add(keyed, []);
-        events.SendKeyed(order, keyed, (id, rejection) => End(keyed, id, rejection, onCompleted), now);
+        _unwritten.Add(undelayed, []);
+        events.SendKeyed(order, keyed, (id, rejection) => End(undelayed, id, rejection, onCompleted), now);
     }
 
     /// <summary>Refuses the postponed jobs and all later ones, so that no sender waits for a stopped agent.</summary>
@@ -112,6 +119,15 @@ internal sealed class KeyedSender(
 
     public override void Verify() =>
         Invariant.Holds(_postponed.Count == 0 || DueAt != Instant.Never, "a postponed job has a timer");
+
+    private static ByteString WithSortedNodes(ByteString wireName)
+    {
+        // Unlike that of the event, this target has the files and the delay.
+        EventTarget target = EventTarget.In(wireName);
+        List<ByteString> nodes = [.. target.Nodes];
+        nodes.Sort(static (left, right) => left.CompareTo(right));
+        return target.WithNodes(nodes).AddTo(EventTarget.NameIn(wireName));
+    }
 
     private void SendPostponed(Instant now)
     {
@@ -160,17 +176,45 @@ internal sealed class KeyedSender(
             return _ =>
             {
                 _repeatCount--;
-                Node.Later(_ => onCompleted(new EventReceipt(first, IsRepeat: unsynced is null), unsynced));
+                Node.Later(_ => onCompleted(unsynced is null ? RepeatOf(first) : new EventReceipt(first), unsynced));
             };
         });
     }
 
-    private void End(
-        ByteString keyed, EventId id, EventRejection? rejection, Action<EventReceipt, EventRejection?> onCompleted)
+    private EventReceipt RepeatOf(EventId first) => table.Find(first) is { } job
+        ? new(first, IsRepeat: true) { DueAt = job.HasDelay ? job.DueAt : 0 }
+        : new(first, IsRepeat: true) { Warning = WarningOfEnded(first) };
+
+    // The sender may expect a run, and none will come.
+    private string? WarningOfEnded(EventId first)
     {
-        _unwritten.Remove(keyed, out List<Action<EventReceipt, EventRejection?>>? repeats);
+        JobCompletion[] completions = table.Completions.CompletionsOf(first);
+        if (!table.Completions.Contains(first) || Has(JobOutcome.Ok))
+        {
+            return null;
+        }
+
+        if (Has(JobOutcome.Skipped))
+        {
+            return "the first job with this key was cancelled, so nothing will run. A new job needs another key";
+        }
+
+        if (Has(JobOutcome.Expired))
+        {
+            return "the first job with this key has expired, so nothing will run. A new job needs another key";
+        }
+
+        return "the first job with this key has ended, so nothing will run. This node does not know how it ended";
+
+        bool Has(JobOutcome outcome) => Array.Exists(completions, one => one.Outcome == outcome);
+    }
+
+    private void End(
+        ByteString name, EventId id, EventRejection? rejection, Action<EventReceipt, EventRejection?> onCompleted)
+    {
+        _unwritten.Remove(name, out List<Action<EventReceipt, EventRejection?>>? repeats);
         _repeatCount -= repeats!.Count;
         onCompleted(new EventReceipt(id), rejection);
-        repeats.ForEach(repeat => repeat(new EventReceipt(id, IsRepeat: rejection is null), rejection));
+        repeats.ForEach(repeat => repeat(rejection is null ? RepeatOf(id) : new EventReceipt(id), rejection));
     }
 }

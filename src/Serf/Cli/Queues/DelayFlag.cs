@@ -39,10 +39,11 @@ internal sealed class DelayFlag(FlagSet flags)
     }
 
     /// <summary>Passes on the agent's warning about a delayed job, once for a command.</summary>
+    /// <remarks><see cref="KeyFlag"/> tells of a repeat.</remarks>
     public void Record(CliContext context, PublishReply reply)
     {
         DueAt = reply.DueAt;
-        if (!_hasWarned && SendWarning.WithoutOnlyCopy(reply.Warning) is { } warning)
+        if (!_hasWarned && !reply.IsRepeat && SendWarning.WithoutOnlyCopy(reply.Warning) is { } warning)
         {
             _hasWarned = true;
             context.Error.Write($"Warning: {VisibleText.Of(warning)}\n");

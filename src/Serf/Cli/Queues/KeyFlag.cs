@@ -1,3 +1,4 @@
+using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
 using Serf.Primitives;
@@ -38,9 +39,16 @@ internal sealed class KeyFlag(FlagSet flags)
     public void Record(CliContext context, PublishReply reply)
     {
         IsRepeat = reply.IsRepeat;
-        if (IsRepeat)
+        if (!IsRepeat)
         {
-            context.Error.Write($"Not sent again: this is a repeat of job {VisibleText.Of(reply.Id)}\n");
+            return;
+        }
+
+        string time = reply.DueAt == 0 ? "" : $", whose time is {Timestamps.Text(reply.DueAt)}";
+        context.Error.Write($"Not sent again: this is a repeat of job {VisibleText.Of(reply.Id)}{time}\n");
+        if (SendWarning.WithoutOnlyCopy(reply.Warning) is { } warning)
+        {
+            context.Error.Write($"Warning: {VisibleText.Of(warning)}\n");
         }
     }
 }

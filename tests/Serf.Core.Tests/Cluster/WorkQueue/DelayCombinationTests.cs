@@ -150,7 +150,7 @@ public sealed class DelayCombinationTests
     }
 
     [Fact]
-    public void A_repeat_with_a_key_keeps_the_first_time_and_another_delay_is_another_job()
+    public void A_repeat_with_a_key_keeps_the_first_time_whatever_its_delay()
     {
         _mail.Form();
         EventOrder order = _mail.Order(Target(30, _mail.Worker, _mail.Third)) with { Key = ByteString.FromText("k") };
@@ -160,7 +160,58 @@ public sealed class DelayCombinationTests
         Assert.Equal(first.Receipt with { IsRepeat = true }, _mail.Send(order, _mail.Third).Receipt);
         _mail.AssertPunctual(first);
         Assert.True(_mail.Send(order).Receipt.IsRepeat);
-        Assert.False(_mail.Send(order with { WireName = Target(31, _mail.Worker, _mail.Third).AddTo(Queue) }).Receipt.IsRepeat);
+        EventOrder later = order with { WireName = Target(31, _mail.Third, _mail.Worker).AddTo(Queue) };
+        Assert.Equal(new EventReceipt(first.Receipt.Id, IsRepeat: true), _mail.Send(later).Receipt);
+    }
+
+    [Theory]
+    [InlineData(90, 89)]
+    [InlineData(90, 0)]
+    [InlineData(0, 90)]
+    public void Another_delay_makes_a_repeat_after_a_restart_and_through_another_agent(int delay, int otherDelay)
+    {
+        _mail.Form();
+        EventOrder order = _mail.Order(delay) with { Key = ByteString.FromText("k") };
+        EventOrder other = order with { WireName = _mail.Order(otherDelay).WireName };
+        EventReceipt first = _mail.Send(order).Receipt;
+        _mail.KillAll();
+        _mail.StartAll();
+        _mail.Run(10);
+
+        EventReceipt[] repeats = [_mail.Send(other).Receipt, _mail.Send(other, _mail.Third).Receipt];
+
+        Assert.All(repeats, one => Assert.Equal((first.Id, first.DueAt, true), (one.Id, one.DueAt, one.IsRepeat)));
+        Assert.False(_mail.Send(other with { Key = ByteString.FromText("l") }).Receipt.IsRepeat);
+    }
+
+    [Fact]
+    public void Another_delay_makes_a_repeat_while_the_first_job_is_being_written()
+    {
+        _mail.Form();
+        EventOrder order = _mail.Order(30) with { Key = ByteString.FromText("k") };
+        EventReceipt first = default;
+        _mail.Sender.Agent!.Enter(node => node.Send(order, (receipt, _) => first = receipt, _mail.Now));
+
+        SentJob repeat = _mail.Send(order with { WireName = _mail.Order(29).WireName });
+
+        Assert.Equal(first with { IsRepeat = true }, repeat.Receipt);
+    }
+
+    [Theory]
+    [InlineData(30)]
+    [InlineData(0)]
+    public void A_repeat_of_a_cancelled_job_says_that_nothing_will_run(int delay)
+    {
+        _mail.Form();
+        EventOrder order = _mail.Order(30) with { Key = ByteString.FromText("k") };
+        EventId id = _mail.Send(order).Receipt.Id;
+        _mail.Sender.Agent!.Enter(node => node.Jobs.Cancel(id, _mail.Now));
+        _mail.Run(1);
+
+        EventReceipt repeat = _mail.Send(order with { WireName = _mail.Order(delay).WireName }).Receipt;
+
+        Assert.Equal((id, true), (repeat.Id, repeat.IsRepeat));
+        Assert.Contains("was cancelled, so nothing will run", repeat.Warning);
     }
 
     [Fact]

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Xunit;
 using static Serf.Core.Tests.Cluster.WorkQueue.DelayScenario;
@@ -178,13 +179,88 @@ public sealed class DelayTimeTests
     [Theory]
     [InlineData(1)]
     [InlineData(-1)]
-    public void Two_nodes_whose_clocks_disagree_keep_the_delay(int hoursAhead)
+    public void Two_nodes_whose_clocks_disagree_warn_and_are_never_early(int hoursAhead)
     {
         _mail.Worker.ClockError = hoursAhead * Hour;
         _mail.Cluster.Form(2);
         _mail.Run(5);
 
-        _mail.AssertPunctual(_mail.Send(20));
+        SentJob job = _mail.Send(20);
+        _mail.Run(5);
+        _mail.Worker.ClockError = 0;
+        _mail.Run(20);
+
+        Assert.Contains("clocks disagree, so the job may be 1h0m0s late", job.Receipt.Warning);
+        Assert.Equal(hoursAhead < 0 ? [20] : [], _mail.StartsOf(job).Select(Math.Floor));
+        Assert.Null(_mail.Send(20).Receipt.Warning);
+    }
+
+    [Fact]
+    public void A_job_is_as_late_as_its_sender_was_told_while_the_clocks_stay_tied()
+    {
+        _mail.Worker.ClockError = 30_000;
+        _mail.Cluster.Form(2);
+        _mail.Run(5);
+
+        SentJob job = _mail.Send(20);
+        _mail.Run(55);
+
+        Assert.Contains("may be 30s late", job.Receipt.Warning);
+        Assert.InRange(Assert.Single(_mail.StartsOf(job)), 49, 51);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(-1)]
+    public void A_worker_that_was_outvoted_keeps_the_time_when_the_others_have_retired(int hoursAhead)
+    {
+        _mail.Worker.ClockError = hoursAhead * Hour;
+        _mail.Form();
+        SentJob job = _mail.Send(60);
+
+        Retire(_mail.Sender);
+        Retire(_mail.Third);
+
+        _mail.AssertPunctual(job);
+        _mail.AssertPunctual(_mail.Send(_mail.Order(10), _mail.Worker));
+        _mail.Worker.ClockError = 0;
+        _mail.AssertPunctual(_mail.Send(_mail.Order(10), _mail.Worker));
+    }
+
+    [Theory]
+    [InlineData(20)]
+    [InlineData(400)]
+    public void A_fast_worker_that_restarts_before_the_other_of_two_nodes_is_not_early(int secondsAlone)
+    {
+        _mail.Cluster.Form(2);
+        _mail.Run(5);
+        SentJob job = _mail.Send(300);
+        _mail.Worker.ClockError = Hour;
+        _mail.Run(5);
+        _mail.Send(3);
+        _mail.KillAll();
+
+        _mail.Cluster.Start(_mail.Worker);
+        _mail.Run(secondsAlone);
+        _mail.Cluster.Start(_mail.Sender);
+
+        _mail.AssertPunctual(job, slack: 15);
+    }
+
+    [Fact]
+    public void The_survivor_of_two_nodes_trusts_its_clock_ten_minutes_after_a_restart()
+    {
+        _mail.Cluster.Form(2);
+        _mail.Run(5);
+        SentJob job = _mail.Send(3600);
+        _mail.KillAll();
+
+        _mail.Worker.Skew += Hour;
+        _mail.Cluster.Start(_mail.Worker);
+        Instant startedAt = _mail.Now;
+        _mail.Run(605);
+
+        Assert.InRange(Assert.Single(_mail.StartsOf(job)) - (startedAt - job.CalledAt).TotalSeconds, 599, 602);
     }
 
     [Fact]

@@ -41,6 +41,10 @@ public sealed class KeyedSenderTests
 
         Cancel(first.Id);
 
+        repeat = repeat with
+        {
+            Warning = "the first job with this key was cancelled, so nothing will run. A new job needs another key",
+        };
         Assert.Equal((repeat, repeat), (Send(_sender, Order("a")), Send(_worker, Order("a"))));
         Assert.Single(_worker.Delivered.OfType<UserEvent>());
     }
@@ -144,7 +148,10 @@ public sealed class KeyedSenderTests
             _world.Run(0.0001);
         }
 
-        Assert.Equal(new EventReceipt(id, IsRepeat: true), Send(added, Order("a")));
+        EventReceipt repeat = Send(added, Order("a"));
+
+        Assert.Equal(new EventReceipt(id, IsRepeat: true), repeat with { Warning = null });
+        Assert.Contains("was cancelled, so nothing will run", repeat.Warning);
     }
 
     [Fact]
