@@ -56,6 +56,24 @@ public sealed class OutageTests : DeployCluster
     }
 
     [Fact]
+    public void A_server_runs_only_the_check_of_a_version_in_service_and_only_while_both_keys_are_listed()
+    {
+        Machine web1 = Server("web1", Web, $"-signer=bob:{NewKey("bob")}");
+        CliResult AskAs(string person) =>
+            ResultOf(BeginAs(person, web1, "run", "-tag=serf-check.app=.*", "--", "# the check of the installed version"));
+        AssertEnds(1, "no version with a check is in service", AskAs("bob"));
+        Ship(web1, "v1", Check);
+        AssertEnds(0, "1 of 1 nodes succeeded", AskAs("bob"));
+
+        Machine.Succeed(web1.Init("-remove-signer=anna"));
+        AwaitMatch(web1, 1, "new nodes refuse app", "kept");
+
+        AssertEnds(1, "not in run_signers", AskAs("anna"));
+        AssertEnds(1, "not in run_signers", AskAs("bob"));
+        Assert.Equal(["web1", "web1"], Recorded("checks"));
+    }
+
+    [Fact]
     public void A_restarted_server_answers_with_new_copies_of_the_files_before_a_verdict_names_a_flag()
     {
         Machine web1 = Server("web1", Web);
