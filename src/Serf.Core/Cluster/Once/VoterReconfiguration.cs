@@ -179,7 +179,11 @@ internal sealed class VoterReconfiguration(
             change => VoterRoster.HasMajority(set.Next(change), voter => roster.Answers(voter, now)));
         if (index >= 0)
         {
-            return improvements[index];
+            // A departing voter that is silent goes before one that may return. The same voters answer afterwards.
+            Voter change = improvements[index];
+            return set.Has(change) && departing.FindAll(voter => !roster.Answers(voter, now)) is [Voter lost, ..]
+                ? lost
+                : change;
         }
 
         if (improvements.Count > 0)

@@ -115,6 +115,26 @@ public sealed class VoterLifetimeTests
         Assert.Contains(voters[0].Set!.Voters, voter => $"{voter.Name}" == voters[4].Name);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_dead_voter_that_was_removed_loses_its_place_before_one_that_restarts(bool isDeathNoticed)
+    {
+        Machine[] servers = Form(7);
+        VoterSet first = servers[0].Set!;
+        Machine[] voters = [.. servers.Where(server => first.Voters.Any(voter => $"{voter.Name}" == server.Name))];
+        (Machine restarting, Machine dead) = (voters[3], voters[4]);
+
+        // Without a refused packet, the others still list it as leaving.
+        dead.RefusesWhenDown = isDeathNoticed;
+        dead.Kill();
+        voters[0].Remove(dead, prune: isDeathNoticed);
+        restarting.Leave();
+        _cluster.RunUntil(() => voters[0].Set!.Epoch > first.Epoch ? null : "the set is the same", step: 0.001);
+
+        Assert.Equal(string.Join(", ", voters[..4].Select(static voter => voter.Name)), $"{voters[0].Set}");
+    }
+
     [Fact]
     public void A_replacement_in_progress_is_withdrawn_when_a_second_voter_retires()
     {
