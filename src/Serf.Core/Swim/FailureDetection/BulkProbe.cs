@@ -57,6 +57,13 @@ internal sealed class BulkProbe(SwimContext node, Prober probes, LocalHealth hea
             return false;
         }
 
+        // On an overloaded machine, suspects may only be waiting for the processor. If each member then probed all
+        // others, they would go on waiting, and the suspicions would renew themselves.
+        if (_silent.Count == 0 && node.Lag.Lateness(now) >= LocalLag.OverloadLateness)
+        {
+            return false;
+        }
+
         _nextAt = now + (node.Options.ProbeInterval * Pause);
         _alive.Clear();
         _failed.Clear();

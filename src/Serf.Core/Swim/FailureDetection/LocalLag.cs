@@ -9,6 +9,9 @@ namespace Serf.Swim.FailureDetection;
 /// </summary>
 internal sealed class LocalLag
 {
+    /// <summary>From this <see cref="Lateness"/> on, the node is short of CPU time.</summary>
+    public static readonly TimeSpan OverloadLateness = TimeSpan.FromMilliseconds(50);
+
     // Lost time decays with age, to about a third after this time.
     private static readonly TimeSpan _memory = TimeSpan.FromSeconds(2);
 

@@ -20,8 +20,7 @@ internal sealed class RetryBudget(LocalLag lag)
     // The last tokens are for probes alone.
     private const double ProbeTokenCount = 100;
 
-    // This lateness halves the budget. Beyond it, the budget shrinks with the square, to one token a second.
-    private static readonly TimeSpan _halvingLateness = TimeSpan.FromMilliseconds(50);
+    // The beginning of an overload halves the budget. Beyond it, that shrinks with the square, to one token a second.
     private const double ShareMin = 1 / TokensPerSecond;
 
     private double _tokenCount = TokenCountMax;
@@ -32,7 +31,7 @@ internal sealed class RetryBudget(LocalLag lag)
 
     public bool TryWithdraw(int cost, Instant now, bool isProbe = false)
     {
-        double load = lag.Lateness(now) / _halvingLateness;
+        double load = lag.Lateness(now) / LocalLag.OverloadLateness;
         double share = Math.Max(1 / (1 + (load * load)), ShareMin);
         double reserve = share * TokensPerSecond * Math.Max((now - _filledAt).TotalSeconds, 0);
         (_tokenCount, _filledAt) = (Math.Min(_tokenCount + reserve, share * TokenCountMax), now);
