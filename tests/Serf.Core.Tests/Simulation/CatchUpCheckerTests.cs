@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Rollouts;
@@ -16,6 +17,9 @@ namespace Serf.Core.Tests.Simulation;
 /// <summary>The checkers of turns, kept versions and rollbacks object if a promise is broken.</summary>
 public sealed class CatchUpCheckerTests
 {
+    // The signature of a command expires meanwhile, so the server refuses it.
+    private const double ExpiringCopySeconds = 25;
+
     private readonly SimCluster _cluster = new(SimCluster.NewWorld(seed: 1, machineCountMax: 3));
     private readonly KeptSubject _subject = new("app", isDeploy: true);
     private readonly RolloutClients _clients;
@@ -86,6 +90,82 @@ public sealed class CatchUpCheckerTests
         Await(Deploy(_subject, version: 2));
 
         KeptClient rollback = Deploy(_subject, version: 1, change: static options => options with { Skip = ["n1"] });
+
+        AssertFound("does not reach n1", rollback);
+    }
+
+    [Fact]
+    public void A_rollback_may_stop_at_a_server_that_has_refused_its_version_before_and_failed_since()
+    {
+        Machine sick = _cluster.Machines[1];
+        Await(Deploy(_subject, version: 1));
+        Await(Deploy(_subject, version: 2));
+        (_clients.IsOutage, sick.CopySeconds) = (true, ExpiringCopySeconds);
+        Await(Deploy(_subject, version: 1, isRollback: false));
+        (sick.CopySeconds, _runs.Failing) = (null, sick);
+        Await(Deploy(_subject, version: 3));
+
+        Await(Deploy(_subject, version: 1));
+
+        Assert.Equal(1, _cluster.Sights["rollback: stopped by an earlier failure"]);
+    }
+
+    [Fact]
+    public void A_rollback_may_stop_if_a_refusal_is_still_on_its_way_at_the_timeout()
+    {
+        Machine slow = _cluster.Machines[1];
+        Await(Deploy(_subject, version: 1));
+        Await(Deploy(_subject, version: 2));
+        _ = _cluster.World.Network.Shape(slow.Slot, rate: 1e7, roundTrip: TimeSpan.FromSeconds(0.4));
+        (_clients.IsOutage, slow.CopySeconds) = (true, ExpiringCopySeconds);
+        TimeSpan timeout = TimeSpan.FromSeconds(ExpiringCopySeconds + 0.3);
+
+        Await(Deploy(_subject, version: 1, change: options => options with { BatchTimeout = timeout }));
+
+        Assert.Equal(["v1", "v2", "v2"], _cluster.Agents.Select(_subject.TagOf));
+    }
+
+    [Fact]
+    public void A_rollback_that_misses_a_healthy_server_after_a_refusal_in_time_is_found()
+    {
+        Await(Deploy(_subject, version: 1));
+        Await(Deploy(_subject, version: 2));
+        (_clients.IsOutage, _cluster.Machines[1].CopySeconds) = (true, ExpiringCopySeconds);
+
+        KeptClient rollback = Deploy(_subject, version: 1, change: static options => options with { Skip = ["n2"] });
+
+        AssertFound("does not reach n2", rollback);
+    }
+
+    [Fact]
+    public void A_rollback_may_miss_a_server_whose_fetch_waits_behind_a_slow_disk()
+    {
+        KeptSubject site = new("site", isDeploy: false);
+        SentFiles files = new(_cluster.Random, 1000);
+        _cluster.Machines.ForEach(static machine => machine.Handlers.Add("user:site=site0"));
+        _cluster.Machines.ForEach(static machine => machine.Agent!.Reload());
+        Await(Deploy(site, version: 1, files: files));
+        Await(Deploy(site, version: 2, files: files));
+        (_clients.IsOutage, _cluster.Machines[0].CopySeconds) = (true, 60);
+        _ = Deploy(site, version: 3, files: files);
+        _cluster.Run(1);
+        TimeSpan timeout = 2 * SlowRuns.Duration;
+
+        Await(Deploy(site, version: 1, files: files, change: options => options with { BatchTimeout = timeout }));
+
+        Assert.Equal(["v2", "v1", "v1"], _cluster.Agents.Select(site.TagOf));
+    }
+
+    [Fact]
+    public void A_rollback_that_misses_a_server_with_a_slow_disk_after_its_fetch_is_found()
+    {
+        SentFiles files = new(_cluster.Random, 1000);
+        Await(Deploy(_subject, version: 1, files: files));
+        Await(Deploy(_subject, version: 2));
+        _cluster.Machines[1].CopiesUntil = _cluster.World.Now + TimeSpan.FromSeconds(2);
+
+        KeptClient rollback =
+            Deploy(_subject, version: 1, files: files, change: static options => options with { Skip = ["n1"] });
 
         AssertFound("does not reach n1", rollback);
     }
@@ -168,17 +248,20 @@ public sealed class CatchUpCheckerTests
     private void AssertFound(string complaint, KeptClient client) =>
         Assert.Contains(complaint, Assert.Throws<SimFailureException>(() => Await(client)).Message, StringComparison.Ordinal);
 
-    // A version that was deployed before is a rollback.
+    // A version that was deployed before is a rollback, unless the test says otherwise.
     private KeptClient Deploy(
         KeptSubject subject, byte version, int batchSize = 1, Func<RolloutOptions, RolloutOptions>? change = null,
-        SentFiles? files = null)
+        SentFiles? files = null, bool? isRollback = null)
     {
-        EventTarget command = EventTarget.Of([], [KeptRelease.Tag]).With(new RemoteCommand(60));
-        WantedVersion wanted = new([version], files is null ? command : command.With(new EventFiles(files.Id)), new()
+        EventTarget selected = EventTarget.Of([], [KeptRelease.Tag]);
+        EventTarget command = subject.IsDeploy ? selected.With(new RemoteCommand(60)) : selected;
+        string label = KeptRelease.LabelOf(version);
+        byte[] payload = subject.IsDeploy ? [version] : ByteString.FromText(label).Span.ToArray();
+        WantedVersion wanted = new(payload, files is null ? command : command.With(new EventFiles(files.Id)), new()
         {
-            Label = KeptRelease.LabelOf(version),
+            Label = subject.IsDeploy ? label : "",
             Batch = $"{batchSize}",
-            IsRollback = subject.Releases.Exists(one => one.Version == version),
+            IsRollback = isRollback ?? subject.Releases.Exists(one => one.Version == version),
         });
         KeptClient client = new(subject, CheckerOf(subject), _clients, _cluster);
         client.Begin(_cluster.Machines[0].Agent!, _ => client.RollOut(wanted, target =>

@@ -154,7 +154,13 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
     void ICommandHost.MakeDirectory(EventId id, List<GrantedFile> files, Action<string, string?> onCompleted)
     {
         _directoryCount++;
-        double seconds = World.Chaos.IsOn && World.Random.Below(5) == 0 ? World.Random.Between(0, 10) : 0;
+        double seconds = Machine.CopySeconds
+            ?? (World.Chaos.IsOn && World.Random.Below(5) == 0 ? World.Random.Between(0, 10) : 0);
+        if (seconds > 0)
+        {
+            Machine.CopiesUntil = Instant.Max(Machine.CopiesUntil, World.Now + TimeSpan.FromSeconds(seconds));
+        }
+
         Cluster.After(seconds, () => Post(() =>
         {
             Cluster.Tell(observer => observer.OnDirectoryMade(_agent));

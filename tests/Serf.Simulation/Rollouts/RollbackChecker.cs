@@ -1,7 +1,10 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Rollouts;
 using Serf.Simulation.Agents;
@@ -15,34 +18,45 @@ namespace Serf.Simulation.Rollouts;
 /// </summary>
 internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollouts, ServiceLog log) : AgentObserver
 {
-    // The machines that have failed or refused a step of a rollout.
-    private readonly HashSet<(Machine, ulong Serial)> _unable = [];
+    // A result reaches the client in this time, even if a packet is lost.
+    private static readonly TimeSpan _reportTime = TimeSpan.FromSeconds(2);
+
+    // When a machine has failed or refused a step of a rollout.
+    private readonly Dictionary<(Machine, ulong Serial), Instant> _unable = [];
 
     // Those that have had a later rollout, or on which the process could not be started.
     private readonly HashSet<(Machine, ulong Serial)> _stopping = [];
 
-    // Those whose transfer before the batches has ended.
-    private readonly HashSet<(Machine, ulong Serial)> _fetched = [];
+    // When its transfer before the batches has ended.
+    private readonly Dictionary<(Machine, ulong Serial), Instant> _fetched = [];
 
-    // By version, the serial of the last batch that has succeeded there.
-    private readonly Dictionary<(Machine, ByteString Name, ulong Content), ulong> _passed = [];
+    // By version, the serial of the last batch that has succeeded there, or was refused. A refusal leaves no record,
+    // so a later client only knows that the batch was sent (docs/protocol/rollouts.md#records).
+    private readonly Dictionary<(Machine, ByteString Name, ulong Content), ulong> _harmless = [];
 
     public override void OnOutcome(
         SimAgent agent, HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
     {
         if (invocation.Event is UserEvent { Keep: { } keep, Files.IsFetchOnly: true })
         {
-            _fetched.Add((agent.Machine, keep.Serial));
+            _fetched.TryAdd((agent.Machine, keep.Serial), agent.Now);
         }
-        else if (invocation.Event is UserEvent { Keep.Step: KeepStep.Batch } passed && outcome.IsSuccess)
+        else if (invocation.Event is UserEvent { Keep.Step: KeepStep.Batch } sent
+            && (outcome.IsSuccess || outcome.Kind.IsRefusal))
         {
-            _passed[(agent.Machine, passed.Name, ContentHash.OfVersion(passed))] = passed.Keep.Serial;
+            _harmless[(agent.Machine, sent.Name, ContentHash.OfVersion(sent))] = sent.Keep.Serial;
         }
 
         if (invocation.Event is UserEvent { Keep.Step: KeepStep.Batch } batch && !outcome.IsSuccess)
         {
-            bool stops = outcome.IsReplaced || outcome.Failure == AgentProcesses.StartFailure;
-            (stops ? _stopping : _unable).Add((agent.Machine, batch.Keep.Serial));
+            if (outcome.IsReplaced || outcome.Failure == AgentProcesses.StartFailure)
+            {
+                _stopping.Add((agent.Machine, batch.Keep.Serial));
+            }
+            else
+            {
+                _unable[(agent.Machine, batch.Keep.Serial)] = agent.Now;
+            }
         }
     }
 
@@ -56,7 +70,7 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
 
         List<string> succeeded = planner.Succeeded;
         List<Machine> lacking = cluster.Machines.FindAll(machine => !succeeded.Exists(machine.HasHad));
-        if (lacking.Exists(machine => MayStop(machine, part)))
+        if (lacking.Exists(machine => MayStop(machine, part, planner.Outcome)))
         {
             return null;
         }
@@ -106,23 +120,38 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
         ByteString name = part.Rollout.Options.Name;
         ulong content = ContentHash.OfVersion(part.Rollout.Options.Version);
         ulong? kept = part.Entry.Agent?.Host.Serf.Kept.Table.Find(name)?.Find(content)?.Keep!.Serial;
-        ulong passed = _passed.GetValueOrDefault((machine, name, content));
-        return part.Sick.Contains(machine) && passed > kept && passed < SerialOf(part);
+        ulong sent = _harmless.GetValueOrDefault((machine, name, content));
+        return part.Sick.Contains(machine) && sent > kept && sent < SerialOf(part);
     }
 
     private bool IsHealthy(Machine machine, RolloutPart part) =>
         RolloutChecker.Counts(machine, part) && !part.Sick.Contains(machine) && machine.DiskFullUntil < part.BegunAt
         && (part.Rollout.Options.IsCommand || part.Handlers[machine].Count > 0)
-        && !_unable.Contains((machine, SerialOf(part))) && !Reach.WasBroken(part.Entry, machine, part.BegunAt)
+        && !_unable.ContainsKey((machine, SerialOf(part))) && !Reach.WasBroken(part.Entry, machine, part.BegunAt)
         && !CannotFetch(machine, part);
 
-    // The client's own node always hears it, but may be cut off from all that have the files.
-    private bool CannotFetch(Machine machine, RolloutPart part) =>
-        part.Rollout.Options.Target.Files is not null && !_fetched.Contains((machine, SerialOf(part)))
-        && cluster.Present.All(other => other == machine || Reach.WasBroken(machine, other, part.BegunAt));
+    // A server that "cannot fetch" is untouched (docs/protocol/rollouts.md#who-goes-next).
+    private bool CannotFetch(Machine machine, RolloutPart part)
+    {
+        if (part.Rollout.Options.Target.Files is null)
+        {
+            return false;
+        }
+
+        // A handler fetches only after its earlier run, whose files a slow disk may copy for longer than the timeout.
+        Instant fetchedAt = _fetched.GetValueOrDefault((machine, SerialOf(part)), Instant.Never);
+        if (fetchedAt > part.BegunAt + part.Rollout.Options.BatchTimeout && machine.CopiesUntil > part.BegunAt)
+        {
+            return true;
+        }
+
+        // The client's own node always hears it, but may be cut off from all that have the files.
+        return fetchedAt == Instant.Never
+            && cluster.Present.All(other => other == machine || Reach.WasBroken(machine, other, part.BegunAt));
+    }
 
     // The version itself may be what has failed there, or hangs. Only a refusal that the client can hear rules that out.
-    private bool MayStop(Machine machine, RolloutPart part)
+    private bool MayStop(Machine machine, RolloutPart part, EventOutcome heard)
     {
         if (!part.HasSentTo(machine) || part.HadFailed.Contains(machine))
         {
@@ -130,6 +159,18 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
         }
 
         return machine.Runs.Exists(run => rollouts.PartOf(run) == part) || _stopping.Contains((machine, SerialOf(part)))
-            || !_unable.Contains((machine, SerialOf(part))) || Reach.WasBroken(part.Entry, machine, part.BegunAt);
+            || !HasRefusedInTime(machine, part, heard) || Reach.WasBroken(part.Entry, machine, part.BegunAt);
+    }
+
+    // "A node that has not finished when its batch times out keeps its place" (docs/protocol/rollouts.md#batches).
+    private bool HasRefusedInTime(Machine machine, RolloutPart part, EventOutcome heard)
+    {
+        if (!_unable.TryGetValue((machine, SerialOf(part)), out Instant refusedAt))
+        {
+            return false;
+        }
+
+        return refusedAt + _reportTime <= cluster.World.Now
+            || heard.Reports.Any(report => machine.HasHad(report.Key) && report.Value.IsFinal);
     }
 }
