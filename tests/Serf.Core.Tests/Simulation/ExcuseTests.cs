@@ -48,6 +48,29 @@ public sealed class ExcuseTests
         Assert.Equal(isOverused ? 1 : 0, total.Excuses.Overused().Count);
     }
 
+    [Theory]
+    [InlineData(1, 5, false)]
+    [InlineData(1, 50, true)]
+    [InlineData(50, 1, true)]
+    public void Many_uses_with_one_cause_count_once_in_each_world(int worldCount, int causeCount, bool isOverused)
+    {
+        ExcuseTally total = new();
+        total.Count("jobs", 1000);
+        for (int count = 0; count < worldCount; count++)
+        {
+            ExcuseTally world = new();
+            for (int use = 0; use < 100; use++)
+            {
+                world.UseFor(_rare, cause: use % causeCount);
+            }
+
+            total.Add(world);
+        }
+
+        Assert.Equal(worldCount * causeCount, total[_rare]);
+        Assert.Equal(isOverused ? 1 : 0, total.Overused().Count);
+    }
+
     private static string Words(string text) =>
         string.Join(' ', text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
 }

@@ -24,7 +24,7 @@ internal sealed class OnceChecker
 
     public static readonly Excuse OnceAgainAfterReset = new(
         nameof(OnceAgainAfterReset), "docs/commands.md", "A command that only the lost ones voted for can run again",
-        Starts, 0.02);
+        Starts, 0.01);
 
     public static readonly Excuse OnceVotersReset = new(
         nameof(OnceVotersReset), "docs/commands.md", "Make the live members the voters, when most are gone for good.",
@@ -52,6 +52,7 @@ internal sealed class OnceChecker
     private readonly Dictionary<(int Slot, int Other), Instant> _contacts = [];
     private readonly Dictionary<string, List<Start>> _starts = [];
     private int _clusterCount;
+    private int _resetCount;
 
     /// <param name="voters">The running nodes that can vote, and whose disks can be written.</param>
     public OnceChecker(SimWorld world, Func<IEnumerable<SimHost>> voters)
@@ -79,10 +80,14 @@ internal sealed class OnceChecker
 
         _world.Report.Excuses.Use(
             VoterMajority.WouldExist(books, hasVanished) ? OnceVotersReset : OnceResetAfterRetirement);
+        _resetCount++;
         foreach ((string key, List<Start> starts) in _starts)
         {
             List<Vote> votes = books.ConvertAll(book => book.Find(ByteString.FromText(key)));
-            starts.ForEach(start => start.IsLost |= !votes.Exists(start.IsIn));
+            foreach (Start start in starts.Where(start => !votes.Exists(start.IsIn)))
+            {
+                start.LostAtReset ??= _resetCount;
+            }
         }
 
         return null;
@@ -100,14 +105,20 @@ internal sealed class OnceChecker
         _starts[key] = [.. earlier, new Start(host.Name, cluster, ticket)];
         _world.Report.Excuses.Count(Starts);
         List<Start> own = earlier.FindAll(start => start.Cluster.Merged == cluster);
-        if (own.Find(static start => !start.IsLost) is { } first)
+        if (own.Find(static start => start.LostAtReset is null) is { } first)
         {
             return $"{key} has started twice: on {first.Node} and on {host.Name}";
         }
 
-        if (earlier.Count > 0)
+        if (own is [.., { LostAtReset: int reset }])
         {
-            _world.Report.Excuses.Use(own.Count > 0 ? OnceAgainAfterReset : OnceAgainInOtherCluster);
+            _world.Report.Excuses.UseFor(OnceAgainAfterReset, reset);
+        }
+        else if (earlier is [.., Start last])
+        {
+            // The same two clusters are one cause, whichever of them has run the key first.
+            (int one, int other) = (cluster.Number, last.Cluster.Merged.Number);
+            _world.Report.Excuses.UseFor(OnceAgainInOtherCluster, (Math.Min(one, other), Math.Max(one, other)));
         }
 
         return null;
@@ -167,8 +178,8 @@ internal sealed class OnceChecker
 
     private sealed record Start(ByteString Node, Cluster Cluster, OnceTicket? Ticket)
     {
-        /// <summary>At some reset, no living machine had voted for it.</summary>
-        public bool IsLost { get; set; }
+        /// <summary>The number of the first reset at which no living machine had voted for it, or null.</summary>
+        public int? LostAtReset { get; set; }
 
         public bool IsIn(Vote vote) => vote.Accepted != default && vote.Winner.Call == Ticket?.Call;
     }

@@ -12,6 +12,7 @@ internal sealed class ExcuseTally
     private const double Tolerance = 3;
 
     private readonly Dictionary<Excuse, long> _uses = [];
+    private readonly HashSet<(Excuse Excuse, object Cause)> _causes = [];
     private readonly Dictionary<string, long> _units = new(StringComparer.Ordinal);
 
     public long this[Excuse excuse] => _uses.GetValueOrDefault(excuse);
@@ -19,6 +20,18 @@ internal sealed class ExcuseTally
     private IEnumerable<Excuse> Used => _uses.Keys.OrderBy(static excuse => excuse.Name, StringComparer.Ordinal);
 
     public void Use(Excuse excuse) => _uses[excuse] = this[excuse] + 1;
+
+    /// <summary>
+    /// Counts one use for each cause in this world. The tolerance holds only for uses that are independent, and one
+    /// fault may need an excuse many times.
+    /// </summary>
+    public void UseFor(Excuse excuse, object cause)
+    {
+        if (_causes.Add((excuse, cause)))
+        {
+            Use(excuse);
+        }
+    }
 
     /// <summary>Counts occasions on which an excuse with this <see cref="Excuse.Unit"/> might be needed.</summary>
     public void Count(string unit, long count = 1) => _units[unit] = _units.GetValueOrDefault(unit) + count;

@@ -182,7 +182,6 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
         }
 
         List<Machine> failed = wait.Counted.FindAll(machine => !HasSucceeded(wait, machine));
-        HashSet<Excuse> used = [];
         foreach (Machine machine in failed.Where(machine => !HasCauseToFail(wait, machine)))
         {
             if (ExcuseForNode(wait, machine) is not { } excuse)
@@ -190,7 +189,7 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
                 return $"{machine} is healthy, and has not run it";
             }
 
-            used.Add(excuse);
+            Use(excuse, wait);
         }
 
         if (failed.Count == 0 && !HasCauseToFail(wait, hasSuccess))
@@ -200,12 +199,15 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
                 return $"it ends with {wait.Outcome.Verdict} without any fault, and no run has failed";
             }
 
-            used.Add(excuse);
+            Use(excuse, wait);
         }
 
-        used.ToList().ForEach(Excuses.Use);
         return null;
     }
+
+    // A name that is behind, as on a thin link or with a worker that backs off, keeps all its clients waiting.
+    private void Use(Excuse excuse, Wait wait) =>
+        Excuses.UseFor(excuse, cause: excuse == VerdictExcuses.WaitReachedItsLimit ? wait.Sent.Name : wait.Id);
 
     private static bool IsOpen(Wait wait, Machine machine) => ReportOf(wait, machine)?.State switch
     {
