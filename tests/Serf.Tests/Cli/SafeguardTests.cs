@@ -8,6 +8,7 @@ using Serf.Cluster.Members;
 using Serf.Coordinates;
 using Serf.Primitives;
 using Serf.Primitives.Text;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Tests.Cli;
@@ -64,6 +65,26 @@ public sealed class SafeguardTests : IDisposable
         CliRun more = CliRun.Of(_server, [.. command.Split('|'), "false", "-x\n"]);
 
         Assert.Equal(plain with { Error = "Hint: Extra arguments are ignored: \"false\" \"-x\\n\"\n" }, more);
+    }
+
+    [Theory]
+    [InlineData("web2", true)]
+    [InlineData("now|web3", true)]
+    [InlineData("web1|web3", true)]
+    [InlineData("web1", false)]
+    [InlineData("web", false)]
+    public void Leave_is_refused_only_with_the_name_of_another_member(string words, bool isRefused)
+    {
+        using CliServer server = new();
+        server.AddMember("web1", 1, MemberStatus.Alive);
+        server.AddMember("web2", 2, MemberStatus.Alive);
+        server.AddMember("web3", 3, MemberStatus.Failed);
+        server.Sections.Add(new("agent", Tags.From([new(ByteString.FromText("name"), ByteString.FromText("web1"))])));
+
+        CliRun run = CliRun.Of(server, ["leave", .. words.Split('|')]);
+
+        Assert.Equal((isRefused ? 1 : 0, !isRefused), (run.Status, server.Calls.Contains("leave")));
+        Assert.Equal(isRefused, run.Output.Contains($"serf force-leave {words.Split('|')[^1]}", StringComparison.Ordinal));
     }
 
     [Fact]

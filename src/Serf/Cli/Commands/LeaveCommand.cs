@@ -27,7 +27,8 @@ internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
 
           This retires a node that "serf init" or "serf join" has set up: its service
           refuses to start until you delete the file that it names. To only stop such a
-          node, send its agent SIGTERM, or run "systemctl stop serf".
+          node, send its agent SIGTERM, or run "systemctl stop serf". To remove another
+          member that is down, use "serf force-leave".
 
         Options:
 
@@ -46,12 +47,13 @@ internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
 
     protected override int Run(CliContext context)
     {
-        Hint.IgnoredArguments(context, Flags.Arguments);
         List<RpcMember>? members;
         using (RpcClient client = Connect(context, "Error leaving: "))
         {
             NameRemoteNode(context, client);
             members = MemberHints.MembersOrNull(client);
+            RefuseOtherMember(client, members ?? []);
+            Hint.IgnoredArguments(context, Flags.Arguments);
             if (members is not null)
             {
                 WarnOfWaitingEvents(context, client, members);
@@ -73,6 +75,20 @@ internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         return 0;
+    }
+
+    // Whoever names another member does not mean to retire this one.
+    private void RefuseOtherMember(RpcClient client, List<RpcMember> members)
+    {
+        foreach (string word in Flags.Arguments)
+        {
+            if (members.Exists(member => member.Name.ToString() == word) && client.OwnName() is { } own && own != word)
+            {
+                throw new CommandException(VisibleText.Of(
+                    $"Error: 'serf leave' takes no name, and would stop {own}, not {word}. Nothing was changed. Run "
+                    + $"it on {word}, or if that is down for good: serf force-leave {ShellWord.Of(word)}"));
+            }
+        }
     }
 
     private static void WarnOfWaitingEvents(CliContext context, RpcClient client, List<RpcMember> members)
