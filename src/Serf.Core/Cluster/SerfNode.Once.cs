@@ -35,4 +35,7 @@ internal sealed partial class SerfNode
 
     /// <inheritdoc cref="OnceCoordinator.Stats"/>
     public IReadOnlyList<KeyValuePair<string, string>> OnceStats() => _once.Stats();
+
+    /// <inheritdoc cref="OnceCoordinator.VoterPair"/>
+    public List<string> OnceVoterPair() => _once.VoterPair();
 }

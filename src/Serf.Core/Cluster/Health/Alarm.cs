@@ -24,6 +24,7 @@ internal sealed record Alarm(string Kind, string Name, string Text, string Reaso
     public const string Check = "check";
     public const string Unselected = "unselected";
     public const string Unavailable = "unavailable";
+    public const string Voters = "voters";
 
     /// <summary>What ends it. Empty from an earlier release, and for a notice that asks for nothing.</summary>
     public string Remedy { get; init; } = "";
@@ -50,6 +51,6 @@ internal sealed record AlarmReport(List<Alarm> Alarms, List<string> Unanswered)
 {
     public TurnReport Turns { get; init; } = TurnReport.Empty;
 
-    /// <summary>See <see cref="KeptNotices"/>.</summary>
+    /// <summary>Those of <see cref="KeptNotices"/>, and the one of the kind <see cref="Alarm.Voters"/>.</summary>
     public List<Alarm> Notices { get; init; } = [];
 }

@@ -62,7 +62,7 @@ internal sealed class AlarmRules(
         return new(alarms, unanswered)
         {
             Turns = Turns with { Stopped = stopped },
-            Notices = notices.ConvertAll(notice => KeptNotices.AgreeWith(alarms, notice)),
+            Notices = [.. notices.Select(notice => KeptNotices.AgreeWith(alarms, notice)), .. TwoVoters()],
         };
     }
 
@@ -270,7 +270,14 @@ internal sealed class AlarmRules(
         IEnumerable<OnceEnd> ends = summaries.Values.SelectMany(static summary => summary.OnceEnds);
         foreach (IGrouping<string, OnceEnd> job in ends.GroupBy(static end => end.Name))
         {
-            OnceEnd last = job.Aggregate(static (one, other) => other.IsAfter(one) ? other : one);
+            OnceEnd last = LastOf(job);
+
+            // A success from a clock that was ahead would overrule each failure until its time has come.
+            if (last.Failure.Length == 0 && job.Any(end => !end.IsAhead(now)))
+            {
+                last = LastOf(job.Where(end => !end.IsAhead(now)));
+            }
+
             if (last.Failure.Length > 0)
             {
                 string reason = last.Key == last.Name ? last.Failure : $"{last.Failure} ({last.Key})";
@@ -282,6 +289,21 @@ internal sealed class AlarmRules(
                 };
             }
         }
+    }
+
+    private static OnceEnd LastOf(IEnumerable<OnceEnd> ends) =>
+        ends.Aggregate(static (one, other) => other.IsAfter(one) ? other : one);
+
+    // No alarm, because nothing is broken while both are up.
+    private List<Alarm> TwoVoters()
+    {
+        if (summaries.Values.FirstOrDefault(static one => one.VoterPair.Count == 2)?.VoterPair is not { } pair)
+        {
+            return [];
+        }
+
+        string text = $"serf once has only two voters, {pair[0]} and {pair[1]}, so it runs no job unless both are up";
+        return [new(Alarm.Voters, "", text, "", pair) { Remedy = "Add a third server, even one without the jobs" }];
     }
 
     private sealed record Run(string Node, RecordSummary Record);

@@ -3,6 +3,7 @@ using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
 using Serf.Cluster.Once;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
 namespace Serf.Cluster.Health;
 
@@ -20,6 +21,7 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
     private const ulong FailedRolloutType = 3;
     private const ulong TrialType = 4;
     private const ulong BegunType = 5;
+    private const ulong VoterType = 6;
 
     /// <summary>It may have run a rollout of which it has no record, as before an upgrade.</summary>
     public bool MayLackRecords { get; init; }
@@ -30,6 +32,9 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
     public List<PassedTrial> Trials { get; init; } = [];
 
     public List<BegunRollout> Begun { get; init; } = [];
+
+    /// <inheritdoc cref="OnceCoordinator.VoterPair"/>
+    public List<string> VoterPair { get; init; } = [];
 
     /// <summary>The result is a summary, but perhaps not a whole one.</summary>
     public static bool IsIn(IReadOnlyList<HandlerResult> results) => results is [{ Command: ResultName }];
@@ -67,6 +72,10 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
             else if (type == BegunType)
             {
                 summary.Begun.Add(BegunRollout.Read(ref fields));
+            }
+            else if (type == VoterType)
+            {
+                summary.VoterPair.Add(ByteText.FromBytes(fields.Text()));
             }
 
             if (fields.IsDamaged)
@@ -106,6 +115,12 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
         {
             rollout.Write(entry);
             Append(FailedRolloutType, entry, output, Limits.RunOutputSizeMax);
+        }
+
+        foreach (string voter in VoterPair)
+        {
+            Varint.WriteText(ByteText.ToBytes(voter), entry);
+            Append(VoterType, entry, output, Limits.RunOutputSizeMax);
         }
 
         // Otherwise a rollout whose record is left out would seem to have stopped before this node.

@@ -52,7 +52,7 @@ internal sealed class LostRuns(NodeContext node, OnceRunTracker tracker) : NodeP
     {
         if (isLost && _runs.Find(run => run.Mark.Id == call) is { } lost)
         {
-            Results?.AddLoss(lost.Mark, $"{lost.Node}", WasDown);
+            Results?.AddLoss(lost.Mark, $"{lost.Node}", WasDown, Node.Effects.WallTime);
         }
 
         _runs.RemoveAll(run => run.Mark.Id == call);
@@ -87,7 +87,7 @@ internal sealed class LostRuns(NodeContext node, OnceRunTracker tracker) : NodeP
             }
             else
             {
-                Results?.AddLoss(run.Mark, $"{run.Node}", IsDown);
+                Results?.AddLoss(run.Mark, $"{run.Node}", IsDown, Node.Effects.WallTime);
             }
         }
     }

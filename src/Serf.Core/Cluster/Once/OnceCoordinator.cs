@@ -113,6 +113,11 @@ internal sealed class OnceCoordinator : NodePart
         _ => Instant.Never,
     };
 
+    /// <summary>The voters, if there are two and they have keys. Neither of them is then a majority.</summary>
+    public List<string> VoterPair() => _voting?.Store is { Set.Voters: [Voter first, Voter second], IsInUse: true }
+        ? [$"{first.Name}", $"{second.Name}"]
+        : [];
+
     /// <summary>The section <c>once</c> of <c>serf info</c>; empty if there is nothing to say.</summary>
     public List<KeyValuePair<string, string>> Stats()
     {

@@ -14,6 +14,12 @@ internal sealed record OnceEnd(string Key, long At, string Node, string Failure)
     /// <summary>Follows the period in the key of a repeat by hand, and precedes a random number.</summary>
     public const string TryMark = ".try-";
 
+    // The clocks of healthy nodes differ by less. The alert rules allow as much.
+    private static readonly TimeSpan _clockMargin = TimeSpan.FromMinutes(1);
+
+    // A date is local. The first time zone is 14 hours ahead, and a day of -daily begins an hour early.
+    private static readonly TimeSpan _dateMargin = TimeSpan.FromHours(15);
+
     /// <summary>False for a key without a period, and for a repeat by hand.</summary>
     public bool IsScheduled => Name != Key && !IsTry(Key);
 
@@ -54,6 +60,36 @@ internal sealed record OnceEnd(string Key, long At, string Node, string Failure)
     /// <summary>Periods sort by their text, so no clock decides between them.</summary>
     public bool IsOfLaterPeriod(OnceEnd other) =>
         IsScheduled && other.IsScheduled && string.CompareOrdinal(Key, other.Key) > 0;
+
+    /// <summary>Its time or its period has not come yet, so one of the clocks is wrong, or has been.</summary>
+    public bool IsAhead(long now)
+    {
+        if (At - now > _clockMargin.TotalMilliseconds)
+        {
+            return true;
+        }
+
+        if (!IsScheduled)
+        {
+            return false;
+        }
+
+        string period = Key[(Name.Length + 1)..];
+        if (!DateOnly.TryParseExact(period[..10], "O", CultureInfo.InvariantCulture, default, out DateOnly day))
+        {
+            return false;
+        }
+
+        // A period of -every is a time in UTC. Of any other, only the date is known.
+        TimeSpan midnight = TimeSpan.FromDays(day.DayNumber - new DateOnly(1970, 1, 1).DayNumber);
+        if (period[10..] is ['T', .. { } clock, 'Z']
+            && TimeSpan.TryParseExact(clock, @"hh\:mm\:ss", CultureInfo.InvariantCulture, out TimeSpan time))
+        {
+            return (midnight + time - _clockMargin).TotalMilliseconds > now;
+        }
+
+        return (midnight - _dateMargin).TotalMilliseconds > now;
+    }
 
     /// <summary>
     /// No later run may come: a job can be removed, and a key without a period runs only once. A success outlasts each

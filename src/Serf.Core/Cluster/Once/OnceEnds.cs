@@ -29,19 +29,22 @@ internal sealed class OnceEnds
     public void Open(ResultFiles files) => _save = files.Open(FileName, Format, Load);
 
     /// <param name="isByHand">It may make good a failure that only an absent node knows, so it always stays.</param>
-    public void Add(OnceEnd end, bool isByHand = false)
+    public void Add(OnceEnd end, long now, bool isByHand = false)
     {
         _ends.RemoveAll(known => known.HasExpired(end.At));
         OnceEnd? before = _ends.Find(known => known.Name == end.Name);
 
+        // An end from a clock that was ahead would otherwise stand until its time has come.
+        bool correctsClock = before?.IsAhead(now) == true && !end.IsAhead(now);
+
         // A note about an earlier period has come late.
-        if (before?.IsOfLaterPeriod(end) == true)
+        if (before?.IsOfLaterPeriod(end) == true && !correctsClock)
         {
             return;
         }
 
         // There is no failure, or the first success has overruled it, and expires after it.
-        if (end.Failure.Length == 0 && before is null or { Failure: "" } && !isByHand)
+        if (end.Failure.Length == 0 && before is null or { Failure: "" } && !isByHand && !correctsClock)
         {
             return;
         }

@@ -36,7 +36,7 @@ internal sealed class OnceResults
     public void AddEnd(OnceEnd end)
     {
         bool isByHand = !end.IsScheduled && JobOf(end.Name, end.At) is not null;
-        Ends.Add(end, isByHand);
+        Ends.Add(end, now: end.At, isByHand);
 
         // The success of an earlier period mends no failure.
         if (end.Failure.Length > 0 || EndOf(end.Name, end.At) is { Failure.Length: > 0 })
@@ -52,14 +52,17 @@ internal sealed class OnceResults
     }
 
     /// <summary>A run has no result. It fails as of its start, so any success since then overrules it.</summary>
-    public void AddLoss(OnceMark run, string node, string failure)
+    public void AddLoss(OnceMark run, string node, string failure, long now)
     {
-        if (Forgotten.Find(run.Name)?.At >= run.At || JobOf(run.Name, run.At)?.SucceededAt > run.At)
+        // A time in the future is from before a correction of the clock.
+        long? forgottenAt = Forgotten.Find(run.Name)?.At;
+        long? succeededAt = JobOf(run.Name, run.At)?.SucceededAt;
+        if ((forgottenAt >= run.At && forgottenAt <= now) || (succeededAt > run.At && succeededAt <= now))
         {
             return;
         }
 
-        Ends.Add(new OnceEnd(run.Key, run.At, node, failure));
+        Ends.Add(new OnceEnd(run.Key, run.At, node, failure), now);
     }
 
     /// <summary>Drops what has happened to a job until the order. What has happened since then stays.</summary>
@@ -79,7 +82,7 @@ internal sealed class OnceResults
         // Members with an earlier release keep the failure, and only a success overrules them.
         if (EndOf(order.Name, now) is { Failure.Length: > 0 } end && !IsLater(end.At))
         {
-            Ends.Add(end with { At = Math.Max(order.At, end.At + 1), Failure = "" });
+            Ends.Add(end with { At = Math.Max(order.At, end.At + 1), Failure = "" }, now);
         }
 
         Forgotten.Put(order);

@@ -121,6 +121,9 @@ internal sealed class VoteStore
 
     public int Count => _votes.Count;
 
+    /// <summary>A key of <c>serf once</c> has not expired. The empty one is for a change of the voters.</summary>
+    public bool IsInUse => _votes.All.Any(one => !one.Key.IsEmpty && one.Value.Until >= Now);
+
     // Seconds for which this store's agents have run. A wall clock may jump, and would free all keys.
     private long Now => _clockOffset + (_steadyTime() / 1000);
 

@@ -390,6 +390,45 @@ public sealed class AlarmRulesTests
         Assert.Empty(Alarms());
     }
 
+    [Theory]
+    [InlineData("backup@2031-01-01", 0, true)]
+    [InlineData("backup", 3_600_000, true)]
+    [InlineData("backup", 5000, false)]
+    [InlineData("backup@1970-01-13", 0, false)]
+    public void A_success_from_the_future_overrules_no_failure(string key, long lead, bool hasAlarm)
+    {
+        Node("web1");
+        Node("web2");
+        _summaries["web1"].OnceEnds.Add(new(key, Now + lead, "web1", ""));
+        _summaries["web2"].OnceEnds.Add(new("backup@1970-01-12", Now - 1000, "web2", "exit status 1"));
+
+        Assert.Equal(hasAlarm ? 1 : 0, Alarms().Count);
+    }
+
+    [Fact]
+    public void A_reader_whose_clock_is_behind_still_sees_a_failure()
+    {
+        Node("web1");
+        Node("web2");
+        _summaries["web1"].OnceEnds.Add(new("backup@1970-01-12", Now, "web1", ""));
+        _summaries["web2"].OnceEnds.Add(new("backup@2026-01-01", Now, "web2", "exit status 1"));
+
+        Assert.Single(Alarms());
+    }
+
+    [Fact]
+    public void Two_voters_are_a_notice_and_no_alarm()
+    {
+        Node("lb1");
+        Node("web1");
+        Assert.Empty(Report().Notices);
+
+        _summaries["web1"] = NodeSummary.In([(_summaries["web1"] with { VoterPair = ["web1", "web2"] }).ToResult()])!;
+
+        Assert.Equal(["web1", "web2"], Assert.Single(Report().Notices).Nodes);
+        Assert.Empty(Alarms());
+    }
+
     [Fact]
     public void A_job_that_its_user_has_interrupted_was_stopped()
     {

@@ -51,7 +51,7 @@ public sealed class OnceEndsTests
     {
         if (OnceEndNote.Read(key, text, wallTime: 1) is { } end)
         {
-            _ends.Add(end);
+            _ends.Add(end, now: 1);
         }
     }
 }

@@ -8,6 +8,9 @@ public sealed class OnceResultsTests
 {
     private const long Day = 86_400_000;
 
+    // 2026-01-03T00:00:00Z
+    private const long Today = 1_767_398_400_000;
+
     private static readonly OnceEnd _failure = new("backup@2026-01-02", 20, "web1", "exit status 1");
 
     private readonly OnceResults _results = new();
@@ -65,10 +68,53 @@ public sealed class OnceResultsTests
         _results.AddEnd(new("backup@2026-01-03", 30, "web2", ""));
         _results.Forget(new("mail", 1, 30), 30);
 
-        _results.AddLoss(new("backup@2026-01-02", 2, 20), "web1", "lost");
-        _results.AddLoss(new("mail@2026-01-02", 3, 20), "web1", "lost");
+        _results.AddLoss(new("backup@2026-01-02", 2, 20), "web1", "lost", now: 30);
+        _results.AddLoss(new("mail@2026-01-02", 3, 20), "web1", "lost", now: 30);
 
         Assert.Empty(_results.Ends.List(30));
+    }
+
+    [Theory]
+    [InlineData("backup@2031-01-01", 1824 * Day, "exit status 2")]
+    [InlineData("backup@2031-01-01", 0, "exit status 2")]
+    [InlineData("backup@2026-01-04", 0, "exit status 2")]
+    [InlineData("backup@2026-01-03T01:00:00Z", 0, "exit status 2")]
+    [InlineData("backup@2026-01-03", 0, "")]
+    [InlineData("backup@2026-01-03T00:00:30Z", 0, "")]
+    public void A_success_hides_the_failure_of_an_earlier_period_only_if_its_own_has_come(string key, long lead, string failure)
+    {
+        _results.AddEnd(new(key, Today + lead, "web1", "exit status 1"));
+        _results.AddEnd(new(key, Today + lead, "web1", ""));
+
+        _results.AddEnd(new("backup@2026-01-02", Today + 1, "web2", "exit status 2"));
+
+        Assert.Equal(failure, Assert.Single(_results.Ends.List(Today + 1)).Failure);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("exit status 2")]
+    public void The_next_success_replaces_an_end_from_a_wrong_clock(string failure)
+    {
+        _results.AddEnd(new("backup@2031-01-01", Today + (1824 * Day), "web1", "exit status 1"));
+        _results.AddEnd(new("backup@2031-01-02", Today + (1825 * Day), "web1", failure));
+        OnceEnd success = new("backup@2026-01-03", Today, "web2", "");
+
+        _results.AddEnd(success);
+
+        Assert.Equal([success], _results.Ends.List(Today));
+    }
+
+    [Fact]
+    public void A_loss_counts_after_a_success_or_an_order_from_a_wrong_clock()
+    {
+        _results.AddEnd(new("backup@2031-01-01", Today + (1824 * Day), "web2", ""));
+        _results.Forget(new("mail", 1, Today + Day), Today + Day);
+
+        _results.AddLoss(new("backup@2026-01-03", 2, Today), "web1", "lost", Today + 1);
+        _results.AddLoss(new("mail@2026-01-03", 3, Today), "web1", "lost", Today + 1);
+
+        Assert.Equal(["lost", "lost"], _results.Ends.List(Today + 1).ConvertAll(end => end.Failure));
     }
 
     [Fact]
