@@ -48,7 +48,7 @@ public sealed class AdviceTests : DeployCluster
         AssertEnds(1, "has failed on web", Try(web, "v2"));
 
         AwaitMatch(web, 1, "has stopped. Mend the cause, and repeat its command. To give it up: serf rollback app\n", "kept");
-        AwaitMatch(web, 0, "has stopped. Repeat its command, or run: serf rollback app\n", "top");
+        AwaitMatch(web, 0, "has stopped. Mend the cause, and repeat its command. To give it up: serf rollback app\n", "top");
     }
 
     [Fact]
@@ -67,5 +67,22 @@ public sealed class AdviceTests : DeployCluster
         AssertEnds(1, "v1 may have taken down web1, web2", crashed);
         AssertEnds(1, "more than one batch", refused);
         Assert.DoesNotMatch("repeat|again|-expect", crashed.Error + refused.Error);
+    }
+
+    [Fact]
+    public void Top_in_a_pipe_advises_no_repeat_of_a_deploy_that_has_taken_a_server_down()
+    {
+        Machine web1 = Server("web1", Web);
+        Machine web2 = Server("web2", Web);
+        Ship(web1, "v1");
+        Write("hold-web2-v2", "");
+        SerfProcess deploy = BeginAs("anna", web1, Words("v2", [Web, "-batch=1"]));
+        AwaitRun("web2", "v2");
+        web2.Process.Send(Signal.Kill);
+        Assert.Equal(1, ResultOf(deploy).ExitCode);
+
+        CliResult top = AwaitMatch(web1, 0, "has stopped. Find out what has taken web2 down", "top");
+
+        Assert.DoesNotMatch("(?i)repeat|Finish: ", top.Output);
     }
 }

@@ -85,9 +85,7 @@ internal static class KeptNotices
             return $"a rollout of {notice.Name} has not finished, and has stopped or is a trial. {notice.Remedy}";
         }
 
-        // They also know this command without its condition, which stderr has.
-        string remedy = notice.Remedy.Replace(Remedies.OutageFirst + ". ", "", StringComparison.Ordinal);
-        return (notice with { Remedy = remedy }).Line;
+        return notice.Line;
     }
 
     private static Alarm OfUnfinished(KeptStatus status, TurnReport turns)

@@ -269,9 +269,9 @@ internal static class TopLayout
 
         table.End(["KEPT", .. KeptList.VersionHeading]);
 
-        // Scripts know the notices as they are without the remedies of the alarms.
-        AlarmReport known = isForScript ? report with { Alarms = [] } : report;
-        foreach (Alarm notice in statuses.SelectMany(status => KeptList.NoticesOf(status, known)))
+        IEnumerable<Alarm> notices = statuses.SelectMany(status => KeptList.NoticesOf(status, report))
+            .Concat(report.Notices.Where(static notice => notice.Kind == Alarm.Voters));
+        foreach (Alarm notice in notices)
         {
             table.AddWrapped(Colour.Warning, isForScript ? KeptNotices.LineForScripts(notice) : notice.Line);
         }
