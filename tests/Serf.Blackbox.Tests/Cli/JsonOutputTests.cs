@@ -25,6 +25,11 @@ public sealed class JsonOutputTests : DeployCluster
         "run -n -- echo hi", "run -n -batch=1 -check=true -- echo hi", "run -n -dry-run -- true",
         "deploy -before=pwd app v1 -- echo hi", "deploy -dry-run app v2 -- true", "deploy app v2 -- true",
         "rollback -dry-run app", "rollback app", "deploy app v3 -- true", "kept -rollback app",
+
+        // These have nothing to do.
+        "rollback app", "rollback -dry-run app", "kept -rollback app", "rollback app v1", "deploy app v1",
+        "deploy -dry-run app v1", "event -keep hello v1", "event -keep -dry-run hello v1",
+
         "kept", "kept app", "kept -delete app",
         "queue -create jobs", "queue", "queue -list", "queue -retry-failed jobs", "queue -drain", "queue -resume",
         "queue -delete jobs", "history -since=7d",
@@ -55,6 +60,29 @@ public sealed class JsonOutputTests : DeployCluster
 
             Assert.True(result.ExitCode == 0 && IsJson(result.Output), $"{line}: {result}");
         }
+    }
+
+    [Fact]
+    public void A_repeated_rollback_has_the_lines_of_one_that_changes_no_node()
+    {
+        Machine web1 = Server("web1", Web);
+        Machine web2 = Server("web2", Web);
+        Machine ci = Server("ci");
+        Ship(web1, "v1");
+        Ship(web1, "v2");
+        Machine.Succeed(Anna(web1, "rollback", "app"));
+
+        CliResult repeat = Anna(web1, "rollback", "-format=json", "app");
+
+        Assert.Equal(
+            ["web1 True", "web2 True"],
+            repeat.Output.TrimEnd().Split('\n').Select(line => JsonNode.Parse(line)!).Select(one => $"{one["node"]} {(bool?)one["success"]}"));
+        Assert.Empty(Anna(web1, "rollback", "app").Output);
+        Assert.Equal("[]", JsonNode.Parse(Anna(web1, "rollback", "-format=json", "-dry-run", "app").Output)!["batches"]!.ToJsonString());
+
+        ShutDown(web1, ci);
+        ShutDown(web2, ci);
+        Assert.Equal("{\"rolled_back\":true,\"version\":\"v1\"}\n", Anna(ci, "rollback", "-format=json", "app").Output);
     }
 
     [Fact]

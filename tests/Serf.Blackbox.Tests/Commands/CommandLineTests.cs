@@ -117,7 +117,8 @@ public sealed class CommandLineTests : CommandCluster
         Assert.Equal(
             new CliResult(
                 "Command: sh -c 'a b'\nFile: app.tar (700 kB)\nBatch 1 of 2: web1, web2\nBatch 2 of 2: web3\n",
-                "Dry run: nothing was sent\n",
+                "Dry run: nothing was sent\nWarning: the real command would fail: a command must be signed. Use -sign=KEY, "
+                + "set SERF_SIGN, or start ssh-agent. sudo passes these on only with --preserve-env\n",
                 0),
             run);
         Assert.Equal("Event: deploy\nPayload: v\\x1b\nNodes: idle (no handler), web1, web2, web3\n", deploy.Output);

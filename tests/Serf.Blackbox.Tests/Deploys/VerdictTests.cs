@@ -40,7 +40,7 @@ public sealed class VerdictTests : DeployCluster
 
         AssertEnds(1, "its check on web2. web1 has v1, unchecked.\nTo install it again: serf deploy -force app v1\n$", repeat);
         Assert.DoesNotMatch("not kept|rollback|-expect", repeat.Error);
-        AwaitMatch(web1, 0, "app v1 has not passed its last check on web2. To install it again", "top");
+        AwaitMatch(web1, 0, "app v1 has not passed its last check on web2. If an outage is the cause, mend that first. To install", "top");
         AssertEnds(
             1, "its check on web2. web1 has v1, unchecked.\nTo install it again: serf deploy -force app v1\n$",
             Anna(web1, "deploy", "-auto-rollback", "app", "v1"));
@@ -184,6 +184,17 @@ public sealed class VerdictTests : DeployCluster
         Assert.Matches("has left out db.*\nTo see how .*: serf kept app\r\n$", InTerminal(web1, "rollback", "app"));
 
         AwaitMatch(web1, 1, "To install v1 there too: .*\nTo leave what is installed there: ", "kept", "app");
+    }
+
+    [Fact]
+    public void A_shell_gets_a_hint_only_in_a_terminal()
+    {
+        Machine web = Server("web", Web);
+
+        Assert.Contains("gets no terminal", InTerminal(web, "run", "--", "sh"), StringComparison.Ordinal);
+        Assert.DoesNotMatch("terminal", InTerminal(web, "run", "--", "sh", "-c", "true"));
+        Assert.DoesNotMatch("terminal", InTerminal(web, "run", "--", "sh", "<" + Write("script", "true\n")));
+        Assert.DoesNotMatch("terminal", Anna(web, "run", "-n", "--", "sh").Error);
     }
 
     private string InTerminal(Machine server, params string[] words) => CliResult.Of("script", ScriptArguments(server, words)).Output;

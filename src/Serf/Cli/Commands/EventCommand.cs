@@ -434,8 +434,9 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         EventRequest request = Request(target);
         EventBatches batches = new(context, client, request, default, _sign, isJson);
         Rollout? rollout = _rollout.IsWanted() ? NewRollout(context, client, expectation, selection, batches) : null;
-        DryRun dryRun = new(context, isJson, request, _sign.Size)
+        DryRun dryRun = new(context, client, isJson, request, _sign)
         {
+            Goal = _wait.IsSet || _follow.Value ? expectation : null,
             Files = upload?.Manifest,
             Health = _health.Wait,
             IsJob = () => IsQueue(client, request.Name),

@@ -129,6 +129,7 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         selection.RequireLiveOutput(members, "serf run");
         selection.RequireReadableTarget(members);
         using CommandInput input = _input.Open(context, Words.AsSpan(0, Words.Length - Flags.Arguments.Length));
+        input.ExplainShell(text);
         if (input.IsOptional && !FitsWithFiles(input.Wrap(text), target))
         {
             input.Drop("the command is too long to take it along");
@@ -242,8 +243,9 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
 
         if (_dryRun.Value)
         {
-            return new DryRun(context, isJson, request, _sign.Size)
+            return new DryRun(context, client, isJson, request, _sign)
             {
+                Goal = expectation,
                 Files = upload?.Manifest,
                 Label = ("Command", "command"),
                 Health = _health.Wait,

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Files;
 using Serf.Cli.Results;
@@ -50,9 +51,17 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
         }
 
         int exitCode = kept.ReportStranded(kept.Status, Next);
-        if (flags.IsDryRun.Value
-            || ExpectFlag.Parse(flags.Expect) is not { } goal
-            || RollbackShortfall.Of(kept.Status!, goal) is not { } shortfall)
+        string? shortfall =
+            ExpectFlag.Parse(flags.Expect) is { } goal ? RollbackShortfall.Of(kept.Status!, goal) : null;
+        FinishedRollback finished = new(context, kept.Status!, IsJson);
+        if (flags.IsDryRun.Value)
+        {
+            finished.Preview(client, flags.Sign, shortfall);
+            return exitCode;
+        }
+
+        finished.Print();
+        if (shortfall is null)
         {
             return exitCode;
         }
@@ -108,11 +117,14 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
         KeptPlanner kept, EventRequest request, ClusterSelection selection, WantedVersion version, FileUpload? upload)
     {
         EventBatches batches = new(context, client, request, default, flags.Sign, IsJson);
-        return new DryRun(context, IsJson, request, flags.Sign.Size)
+        List<VersionChange> changes = kept.Changes();
+        bool needsKeptFiles = upload is null && kept.RepeatsKept && changes.Exists(static change => change.Runs);
+        return new DryRun(context, client, IsJson, request, flags.Sign)
         {
+            Obstacle = needsKeptFiles && kept.Status!.LacksFiles ? "no live node has the files of this version" : null,
             Files = upload?.Manifest,
             Before = kept.Before,
-            Changes = kept.Changes(),
+            Changes = changes,
             Label = request.Target!.IsDeploy ? ("Command", "command") : null,
             Health = version.Details.Health,
         }.Print(selection, NewRollout(selection, batches, version));

@@ -1,11 +1,14 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using System.Text;
 using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
+using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.Files;
+using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rollouts;
@@ -13,9 +16,8 @@ using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Rollouts;
 
-/// <summary>Prints what <c>serf run</c> or <c>serf event</c> would send, and to whom.</summary>
-/// <param name="signatureSize">The bytes that signing would add.</param>
-internal sealed class DryRun(CliContext context, bool isJson, EventRequest request, int signatureSize)
+/// <summary>Prints what a command would send, to whom, and why it would fail, as far as that is known.</summary>
+internal sealed class DryRun(CliContext context, RpcClient client, bool isJson, EventRequest request, SignFlag sign)
 {
     /// <summary>The help text for the flag.</summary>
     public const string Help = """
@@ -41,6 +43,12 @@ internal sealed class DryRun(CliContext context, bool isJson, EventRequest reque
     /// <summary>Asks whether the name is a queue; null for a command.</summary>
     public Func<bool>? IsJob { get; init; }
 
+    /// <summary>What a command without batches expects; null if it waits for no results.</summary>
+    public Expectation? Goal { get; init; }
+
+    /// <summary>A reason for a failure that only the caller knows; null for none.</summary>
+    public string? Obstacle { get; init; }
+
     private string Payload => ByteText.FromBytes(request.Payload);
 
     private TimeSpan Delay => request.Target?.Delay ?? TimeSpan.Zero;
@@ -64,19 +72,55 @@ internal sealed class DryRun(CliContext context, bool isJson, EventRequest reque
         List<List<(string Name, string Status)>> plan =
             batches.ConvertAll(batch => batch.ConvertAll(member => (member.Name.ToString(), StatusOf(member))));
         context.Output.Write(isJson ? Json(plan) : Text(plan, isRollout: rollout is not null));
-        int size = signatureSize + request.Name.Length + (request.Payload?.Length ?? 0)
+        int size = sign.Size + request.Name.Length + (request.Payload?.Length ?? 0)
             + (request.Target is { } target ? target.Bytes.Length - target.NodesSize - (target.Details?.Size ?? 0) : 0);
+        string? excess = null;
         if (size > Limits.UserEventSizeMax)
         {
-            Hint.Write(context, $"this is too long for any agent: the limit is {Limits.UserEventSizeMax} bytes");
+            excess = $"this is too long for any agent: the limit is {Limits.UserEventSizeMax} bytes";
         }
         else if (size > EventBatches.EventRoom && IsJob?.Invoke() != true)
         {
             Hint.Write(context, "this is too long for an agent with the default user_event_size_limit");
         }
 
-        context.Error.Write("Dry run: nothing was sent\n");
+        Conclude(excess, Shortfall(selection, rollout, [.. batches.SelectMany(static batch => batch)]));
         return 0;
+    }
+
+    /// <summary>For a command that would have nothing to do.</summary>
+    public void PrintEmptyPlan()
+    {
+        context.Output.Write(isJson ? Json([]) : "");
+        Conclude();
+    }
+
+    // Scripts rely on the exit code 0, and the reason may be gone by the time of the real command.
+    private void Conclude(params string?[] obstacles)
+    {
+        List<string?> all = [sign.Obstacle(context, client), Obstacle, .. obstacles];
+        context.Error.Write("Dry run: nothing was sent\n");
+        foreach (string obstacle in all.OfType<string>())
+        {
+            context.Error.Write($"Warning: the real command would fail: {VisibleText.Of(obstacle)}\n");
+        }
+    }
+
+    private string? Shortfall(ClusterSelection selection, Rollout? rollout, List<RpcMember> members)
+    {
+        EventOutcome? outcome = rollout?.Planner.Outcome;
+        if (outcome is null && Goal is { } goal)
+        {
+            outcome = new(goal);
+        }
+
+        // A job needs no particular node.
+        if (outcome is null || IsJob?.Invoke() == true)
+        {
+            return null;
+        }
+
+        return BestOutcome.Shortfall(outcome, members, selection, $"{request.Name}");
     }
 
     private List<RpcMember> Everywhere(ClusterSelection selection)

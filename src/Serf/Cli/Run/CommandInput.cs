@@ -122,6 +122,16 @@ internal sealed class CommandInput(CliContext context) : IDisposable
         }
     }
 
+    /// <summary>A shell without input ends at once and succeeds, which explains nothing to whoever waits.</summary>
+    public void ExplainShell(string command)
+    {
+        if (File is null && Libc.IsTerminal(_input.Descriptor) && CommandWords.IsInteractiveShell(command))
+        {
+            Hint.Write(context, "a command gets no terminal, so this shell ends at once. For an interactive one, use "
+                + "ssh. To run a script: serf run -stdin -- sh < script.sh");
+        }
+    }
+
     /// <summary>Lets the command run without the input, and says why.</summary>
     public void Drop(string reason)
     {

@@ -89,6 +89,25 @@ internal static class CommandWords
         }
     }
 
+    /// <summary>Whether the command only starts a shell for a person, as in <c>bash -l</c> or <c>sudo -i</c>.</summary>
+    public static bool IsInteractiveShell(string command)
+    {
+        string[] words = command.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        if (words is ["sudo", "-i" or "-s"])
+        {
+            return true;
+        }
+
+        if (words is ["sudo" or "exec", ..])
+        {
+            words = words[1..];
+        }
+
+        return words is [{ } program, .. { } options]
+            && (IsShell(program) || Path.GetFileName(program) is "fish" or "ksh" or "su" or "$SHELL")
+            && Array.TrueForAll(options, static option => option is "-" or "-i" or "-l" or "-il" or "-li" or "--login");
+    }
+
     /// <summary>The error for a word between the flags and <c>--</c>.</summary>
     public static string StrayText(FlagSet flags) =>
         VisibleText.Of($"'{flags.Arguments[0]}' is not a flag, and would run as a program. {Remedy}.");

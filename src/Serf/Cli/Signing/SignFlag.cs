@@ -7,6 +7,7 @@ using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cluster;
+using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
@@ -155,7 +156,36 @@ internal sealed class SignFlag(FlagSet flags)
         }
     }
 
-    /// <summary>For a dry run, which opens no key.</summary>
+    /// <summary>For a dry run, which asks for no passphrase.</summary>
+    /// <returns>Why the real command could not sign, or would be refused; null if no reason is known.</returns>
+    public string? Obstacle(CliContext context, RpcClient client)
+    {
+        if (!IsRequired && !_source.IsSet)
+        {
+            return null;
+        }
+
+        try
+        {
+            string source = _source.IsSet ? _source.Value : DefaultSource(context);
+            if (SigningKey.Peek(source, context, keys => Listed(keys, () => client)) is not { } key || !IsRequired)
+            {
+                return null;
+            }
+
+            // Only the agent's own list is known, and one without a list says nothing about the others.
+            bool hasList = client.Stats().Exists(static section => section.Key == "run_signers");
+            return hasList && Listed([key], () => client).Count == 0
+                ? $"{FailureText.UnlistedKey} on {client.OwnName()}. Only nodes with another list can accept it"
+                : null;
+        }
+        catch (CommandException exception)
+        {
+            return exception.Message.Replace("Error: ", "", StringComparison.Ordinal);
+        }
+    }
+
+    /// <summary>For a dry run of an event that is signed only if a key is at hand.</summary>
     public void WarnIfNoKeyAtHand(CliContext context, RpcClient client, EventRequest request)
     {
         if (!IsSet && MayNeedSignature(client, request) && SourceAtHand(context) is null)

@@ -43,15 +43,33 @@ internal sealed class SigningKey : IDisposable
     /// <param name="choose">See <see cref="SshAgent.Select"/>.</param>
     /// <exception cref="CommandException">There is no usable key.</exception>
     public static SigningKey Open(string source, CliContext context, Func<List<byte[]>, List<byte[]>>? choose = null)
+        => Read(source, context, choose, mayAsk: true)!;
+
+    /// <summary>As <see cref="Open"/>, but asks the user nothing, and empties no pipe.</summary>
+    /// <returns>The public key; null if that would take one of these.</returns>
+    public static byte[]? Peek(string source, CliContext context, Func<List<byte[]>, List<byte[]>> choose)
+    {
+        bool isPipe = Libc.TryStat(ExpandHome(source, context), out FileStat stat) && !stat.IsRegular;
+        if (isPipe || source.StartsWith(DescriptorPrefix, StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        using SigningKey? key = Read(source, context, choose, mayAsk: false);
+        return key?.PublicKey;
+    }
+
+    private static SigningKey? Read(
+        string source, CliContext context, Func<List<byte[]>, List<byte[]>>? choose, bool mayAsk)
     {
         source = ExpandHome(source, context);
         byte[] buffer = new byte[FileSizeMax + 1];
         try
         {
-            SigningKey key = source == AgentSource
+            SigningKey? key = source == AgentSource
                 ? new SigningKey(new SshAgent(context), null, choose)
-                : Parse(buffer.AsSpan(0, Read(source, buffer, out FileStat stat)), source, stat, context);
-            context.SignsWithFile = key._agent is null;
+                : Parse(buffer.AsSpan(0, Read(source, buffer, out FileStat stat)), source, stat, context, mayAsk);
+            context.SignsWithFile = key?._agent is null;
             return key;
         }
         catch (SerfException exception)
@@ -98,8 +116,8 @@ internal sealed class SigningKey : IDisposable
         Array.Clear(_privateKey);
     }
 
-    private static SigningKey Parse(
-        ReadOnlySpan<byte> file, string source, FileStat stat, CliContext context)
+    private static SigningKey? Parse(
+        ReadOnlySpan<byte> file, string source, FileStat stat, CliContext context, bool mayAsk)
     {
         string text = ByteText.FromBytes(TextDecoder.Decode(file)).Trim();
         if (SshKeyFile.PublicKeyOf(text) is { } publicKey)
@@ -112,6 +130,11 @@ internal sealed class SigningKey : IDisposable
         {
             context.Error.Write(
                 $"Warning: other users can read the signing key '{source}'. Run chmod 600 on the file.\n");
+        }
+
+        if (!mayAsk && SigningKeyFile.NeedsPassphrase(text))
+        {
+            return null;
         }
 
         return new SigningKey(SigningKeyFile.Parse(text, () => Passphrase.Ask(source, context)));

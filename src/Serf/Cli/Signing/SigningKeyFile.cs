@@ -29,6 +29,8 @@ internal static class SigningKeyFile
 
     public static bool IsOne(string text) => text.StartsWith(Mark + " ", StringComparison.Ordinal);
 
+    public static bool NeedsPassphrase(string text) => text.Split(' ') is [Mark, Version, Encrypted, ..];
+
     /// <param name="passphrase">Null for a plain file.</param>
     /// <exception cref="SerfException">There are no random numbers, or not enough memory.</exception>
     public static string Format(byte[] privateKey, byte[]? passphrase)
