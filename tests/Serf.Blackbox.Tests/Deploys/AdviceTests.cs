@@ -69,8 +69,10 @@ public sealed class AdviceTests : DeployCluster
         Assert.DoesNotMatch("repeat|again|-expect", crashed.Error + refused.Error);
     }
 
-    [Fact]
-    public void Top_in_a_pipe_advises_no_repeat_of_a_deploy_that_has_taken_a_server_down()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Top_in_a_pipe_advises_no_repeat_of_a_deploy_that_has_taken_a_server_down(bool isClientKilled)
     {
         Machine web1 = Server("web1", Web);
         Machine web2 = Server("web2", Web);
@@ -78,8 +80,13 @@ public sealed class AdviceTests : DeployCluster
         Write("hold-web2-v2", "");
         SerfProcess deploy = BeginAs("anna", web1, Words("v2", [Web, "-batch=1"]));
         AwaitRun("web2", "v2");
+        if (isClientKilled)
+        {
+            deploy.Send(Signal.Kill);
+            AwaitMatch(web1, 0, @"(?s)\A(?!.*\nweb2 [^\n]*kept.app=v1).*Finish: serf deploy app v2", "top");
+        }
+
         web2.Process.Send(Signal.Kill);
-        Assert.Equal(1, ResultOf(deploy).ExitCode);
 
         CliResult top = AwaitMatch(web1, 0, "has stopped. Find out what has taken web2 down", "top");
 

@@ -99,6 +99,14 @@ internal static class KeptNotices
         // The verdict still tells of a failed node that has died since.
         bool hasFailure = status.Verdict == RolloutVerdict.Failed
             || status.Nodes.Exists(static node => node.State == KeptNode.Failed);
+
+        // A client that was killed has left no failure for an alarm. To finish its deploy could take the next node.
+        if (!hasFailure && status is { IsDeploy: true, Record: not null } && !Remedies.IsRollingBack(status)
+            && Remedies.DownWithoutKept(status) is [_, ..] down)
+        {
+            return Notice(Alarm.Unfinished, status, text + "has stopped", Remedies.OfLostNodes(status, down));
+        }
+
         string remedy = !hasFailure && status is { IsDeploy: true, Record: not null, Trial: { } begun }
             ? Remedies.OfTrial(status, status.NameOf(begun))
             : Remedies.OfUnfinished(status);

@@ -104,13 +104,16 @@ internal static class Remedies
     /// <returns>Null unless a node is down that has not passed the kept version.</returns>
     public static string? CautionBeforeForce(KeptStatus status)
     {
-        List<string> down = status.Nodes
-            .FindAll(node => node.State == KeptNode.Down && node.Version != status.Versions[0].Label)
-            .ConvertAll(static node => node.Name);
+        List<string> down = DownWithoutKept(status);
         return down.Count == 0
             ? null
             : $"Find out what has taken {NameList.Of(down)} down, before you install it again with -force";
     }
+
+    /// <summary>The nodes that may have gone down in a batch, which takes the tag of the kept version.</summary>
+    public static List<string> DownWithoutKept(KeptStatus status) => status.Nodes
+        .FindAll(node => node.State == KeptNode.Down && node.Version != status.Versions[0].Label)
+        .ConvertAll(static node => node.Name);
 
     /// <summary>The unfinished rollout is a rollback that leads away from the kept version.</summary>
     public static bool IsRollingBack(KeptStatus status) =>
