@@ -145,7 +145,8 @@ internal sealed class DelayedSender(
             return new EventRejection(
                 EventRejectionKind.Overload,
                 "this node has not heard from its cluster yet: a delay needs "
-                + $"{Math.Max(Clock.Quorum, 2)} members whose clocks agree");
+                + $"{Math.Max(Clock.Quorum, 2)} members whose clocks agree. "
+                + "If members are gone for good, run 'serf force-leave' for them");
         }
 
         return unsent.Signature?.ExpiresAt <= unsent.DueAt
