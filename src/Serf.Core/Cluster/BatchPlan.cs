@@ -1,5 +1,6 @@
 using System;
 using System.Buffers.Text;
+using System.Collections.Generic;
 using Serf.Primitives;
 
 namespace Serf.Cluster;
@@ -18,20 +19,31 @@ internal sealed record BatchPlan(int NodeCount, HealthWait? Health)
     /// <summary>The time between two batches. The rollout has not stopped just because so much has passed.</summary>
     public int PauseSeconds { get; init; }
 
+    /// <summary>
+    /// One bit for each name of the batch, set if the client counts that node as not in service. Empty if none is set.
+    /// </summary>
+    public ByteString Premise { get; init; }
+
     public ByteString TagValue
     {
         get
         {
             using ByteBuffer fields = new();
             Varint.Write((ulong)NodeCount, fields);
-            if (Health is not null || PauseSeconds > 0)
+            bool hasPause = PauseSeconds > 0 || !Premise.IsEmpty;
+            if (Health is not null || hasPause)
             {
                 (Health ?? new("", NodeReturn.None, TimeSpan.Zero)).Write(fields);
             }
 
-            if (PauseSeconds > 0)
+            if (hasPause)
             {
                 Varint.Write((ulong)PauseSeconds, fields);
+            }
+
+            if (!Premise.IsEmpty)
+            {
+                Varint.WriteText(Premise.Span, fields);
             }
 
             return ByteString.FromText("^|" + Base64Url.EncodeToString(fields.Written));
@@ -57,9 +69,39 @@ internal sealed record BatchPlan(int NodeCount, HealthWait? Health)
             {
                 Health = HealthWait.Read(ref fields),
                 PauseSeconds = fields.Rest.IsEmpty ? 0 : (int)fields.Number(int.MaxValue),
+                Premise = fields.Rest.IsEmpty ? default : ByteString.Copy(fields.Text()),
             };
         }
 
         return !fields.IsDamaged && plan.TagValue == value ? plan : null;
+    }
+
+    /// <returns>The <see cref="Premise"/> with these bits.</returns>
+    public static ByteString BitsOf(List<bool> flags)
+    {
+        byte[] bits = new byte[(flags.LastIndexOf(true) + 8) / 8];
+        for (int index = 0; index < flags.Count; index++)
+        {
+            if (flags[index])
+            {
+                bits[index / 8] |= (byte)(1 << (index % 8));
+            }
+        }
+
+        return ByteString.Copy(bits);
+    }
+
+    /// <summary>Whether the client counts this node of the batch as not in service.</summary>
+    public bool HasPremiseFor(EventTarget batch, ByteString node)
+    {
+        for (int index = 0; index < Math.Min(batch.Nodes.Count, 8 * Premise.Length); index++)
+        {
+            if (batch.Nodes[index] == node)
+            {
+                return (Premise.Span[index / 8] & (1 << (index % 8))) != 0;
+            }
+        }
+
+        return false;
     }
 }

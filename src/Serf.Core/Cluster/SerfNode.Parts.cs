@@ -67,6 +67,7 @@ internal sealed partial class SerfNode : IPartObserver
         _workQueue.Accept(userEvent, now);
         if (userEvent.Keep is { } mark)
         {
+            userEvent.WasReportedUnwritable = _results.Responder.HasReportedUnwritable(userEvent.Id);
             Kept.Accept(userEvent, mark, now);
         }
         else if (Kept.Table.Entries.Count > 0)

@@ -35,6 +35,10 @@ namespace Serf.Rollouts;
 /// version without them, and only its exit code waits for their results.
 /// </para>
 /// <para>
+/// <b>A stale survey.</b> A server may be back in service before its batch starts. So a batch that is counted as free
+/// says so, and such a server refuses it. It then gets another, as a serving server.
+/// </para>
+/// <para>
 /// <b>A server that stays down</b> cannot pass, so it would stop every repeat. Every release has gone on without it,
 /// and CI jobs that retry rely on that. So a repeat only warns of <see cref="TakenAndAbsent"/>. The planner
 /// refuses it only as released: if the user has typed <c>-batch</c>, and more than a batch of them are down.

@@ -176,7 +176,7 @@ internal sealed partial class RolloutPlanner
             _servers.All.TrueForAll(static one => !one.IsPending || BatchRule.IsFree(one)),
             "no batch starts while a node that has served awaits its verdict");
         List<ServerProgress> batch = members.ConvertAll(_servers.Of);
-        SendStep send = new(members, TargetOf(members));
+        SendStep send = new(members, TargetOf(members, BatchPlan.BitsOf(batch.ConvertAll(HasPremise))));
         batch.ForEach(static one => one.Stage = ServerStage.InBatch);
         _isSending = true;
         yield return send;
@@ -202,7 +202,7 @@ internal sealed partial class RolloutPlanner
             _ = Take(Entry.Name, new(RunState.Down, []));
         }
 
-        if (!batch.TrueForAll(static one => one.Stage == ServerStage.Blocked))
+        if (batch.Exists(static one => one.Stage == ServerStage.InBatch))
         {
             _begunBatchCount++;
         }
@@ -217,8 +217,11 @@ internal sealed partial class RolloutPlanner
         {
             _rivals.RecordSent(id);
             Batches.Add(id);
-            batch.ForEach(one => one.Batch =
-                new SentBatch(id, _now, one.Member, one.Service) { Behind = _service.RunningEventOf(one) });
+            batch.ForEach(one => one.Batch = new SentBatch(id, _now, one.Member, one.Service)
+            {
+                Behind = _service.RunningEventOf(one),
+                HasPremise = HasPremise(one),
+            });
         }
 
         foreach (ServerProgress server in batch)
@@ -230,14 +233,16 @@ internal sealed partial class RolloutPlanner
         }
     }
 
-    private EventTarget TargetOf(List<RpcMember> batch)
+    /// <param name="premise">See <see cref="BatchPlan.Premise"/>.</param>
+    private EventTarget TargetOf(List<RpcMember> batch, ByteString premise = default)
     {
         // An earlier release ignores the plan. Its agent counts it toward the size, and as a filter of a kept event.
         bool isReadable = _survey.Find(_options.EntryNode) is not { } entry || FleetSurvey.KeepsRecords(entry);
         bool hasPlan = batch.Exists(FleetSurvey.KeepsRecords) && (isReadable || _options.Health is not null);
         int count = _servers.All.Count(
             one => one.TakesPart && (_survey.Find(one.Name) is not { } member || _selection.MayHaveHandler(member)));
-        BatchPlan plan = new(count, _options.Health) { PauseSeconds = (int)_options.Pause.TotalSeconds };
+        BatchPlan plan =
+            new(count, _options.Health) { PauseSeconds = (int)_options.Pause.TotalSeconds, Premise = premise };
         return _options.Target.ForBatch(batch.ConvertAll(static member => member.Name), Id, hasPlan ? plan : null);
     }
 
@@ -252,6 +257,11 @@ internal sealed partial class RolloutPlanner
             server.Stage = ServerStage.Blocked;
             server.Batch = null;
             server.IsRunning = false;
+            return false;
+        }
+
+        if (server.IsPutBack || (isFollowed && TryPutBack(server, report)))
+        {
             return false;
         }
 

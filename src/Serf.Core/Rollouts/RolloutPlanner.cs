@@ -169,7 +169,8 @@ internal sealed partial class RolloutPlanner
     }
 
     /// <summary>The node's result is still open, whatever its last report says.</summary>
-    public bool IsHeld(string node) => _servers.Of(node) is { IsPending: true } or { Stage: ServerStage.Blocked };
+    public bool IsHeld(string node) =>
+        _servers.Of(node) is { IsPending: true } or { Stage: ServerStage.Blocked } or { IsPutBack: true };
 
     public ServerProgress ProgressOf(string node) => _servers.Of(node);
 
@@ -305,8 +306,8 @@ internal sealed partial class RolloutPlanner
             return;
         }
 
-        // It has not begun its handler, and is dropped before its batch if it has vanished.
-        if (report.State == RunState.Down && server.MayVanish)
+        // It has not begun its handler. The look at the members before the first batch decides how it counts.
+        if (report.State == RunState.Down && (server.MayVanish || _options.Keeps))
         {
             return;
         }

@@ -60,6 +60,9 @@ internal sealed record SentBatch(EventId Id, Instant At, RpcMember Member, Servi
 {
     /// <summary>The event whose run or check had not ended there by the last survey; null for none.</summary>
     public EventId? Behind { get; init; }
+
+    /// <summary>The server refuses it unless it is out of service; see <see cref="BatchPlan.Premise"/>.</summary>
+    public bool HasPremise { get; init; }
 }
 
 /// <summary>All that a rollout knows of one server. <see cref="BatchRule"/> decides from these records.</summary>
@@ -104,7 +107,13 @@ internal sealed class ServerProgress(string name, EventOutcome outcome)
     /// <summary>The rollout has waited long enough for an older command there, so it goes last.</summary>
     public bool IsPostponed { get; set; }
 
-    /// <summary>Null if it has had none, or has refused it for an older command.</summary>
+    /// <summary>It has not begun a batch that was counted as free, so its next one is not counted like that.</summary>
+    public bool GetsSecondBatch { get; set; }
+
+    /// <summary>It has yet to be sent that second batch.</summary>
+    public bool IsPutBack => GetsSecondBatch && Batch is null;
+
+    /// <summary>Null if it has had none, or is to get another in its place.</summary>
     public SentBatch? Batch { get; set; }
 
     /// <summary>Its batch is followed a few seconds at a time, and has neither ended nor timed out there.</summary>

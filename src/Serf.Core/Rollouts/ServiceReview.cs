@@ -201,6 +201,12 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
             return (Service.OutOfService, 0);
         }
 
+        // Its own word is newer than a record or a tag that has misled the client once.
+        if (server.IsPutBack)
+        {
+            return (Service.Serving, 0);
+        }
+
         if (!HasAnswered(member))
         {
             return JudgeWithoutRecord(server, member);

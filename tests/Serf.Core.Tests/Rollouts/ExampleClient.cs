@@ -171,7 +171,7 @@ internal sealed class ExampleClient(ExampleFleet fleet, ExampleLine line) : IRol
     private WantedVersion NewVersion()
     {
         EventTarget target = EventTarget.Of(
-            line.Value("-node") is { } node ? [ByteString.FromText(node)] : [],
+            line.Value("-node") is { } node ? [.. node.Split(',').Select(ByteString.FromText)] : [],
             line.Value("-tag") is { } role ? [ExampleFleet.Tag("role", role)] : []);
         if (line.Command is not ("event" or "keep"))
         {

@@ -219,7 +219,7 @@ internal sealed class ExampleFleet
         List<string> names = spread.Members.ConvertAll(MemberSelection.NameOf);
         Output.Add("fetch " + string.Join(' ', names));
         spread.Id = new(++_lamportTime, 1);
-        names.ForEach(name => spread.Reports.Take(name, Ended(_nodes[name].Traits.Has("disk-full") ? "no room" : "")));
+        names.ForEach(name => spread.Reports.Take(name, _nodes[name].Fetch()));
     }
 
     private void Send(SendStep send, byte[]? payload)

@@ -42,11 +42,11 @@ internal sealed class ExampleNode(string name)
 
     public bool HasFailed => ShownRecord is { State: RecordState.Failed };
 
-    public bool ShowsRecord => IsAlive && !Traits.Has("silent") && !Traits.Has("1.19");
+    public bool ShowsRecord => IsAlive && !Traits.Has("silent") && !Traits.Has("dead") && !Traits.Has("1.19");
 
     public MemberInfo Info => new(ByteString.FromText(name), default, Tags, Status, default)
     {
-        Release = Traits.Has("1.19") ? new(1, 19, 0) : ProgramRelease.Current,
+        Release = Traits.Has("1.19") ? new(1, 19, 0) : Traits.Has("1.23") ? new(1, 23, 0) : ProgramRelease.Current,
         Lifetime = Traits.Has("ephemeral") ? NodeLifetime.Ephemeral : NodeLifetime.Lasting,
         IsExpected = Traits.Has("down") || Traits.Has("listed-down"),
     };
@@ -128,8 +128,24 @@ internal sealed class ExampleNode(string name)
         };
     }
 
+    public EventReport Fetch()
+    {
+        if (Traits.Has("dies-fetching"))
+        {
+            Traits = new(["down"]);
+            return new(RunState.Down, []);
+        }
+
+        return Ended(Traits.Has("disk-full") ? "no room" : "");
+    }
+
     public EventReport Run(UserEvent batch, Instant now)
     {
+        if (Traits.Has("dead"))
+        {
+            Traits = new(["down"]);
+        }
+
         if (!IsAlive)
         {
             return new(RunState.Down, []);
@@ -157,6 +173,13 @@ internal sealed class ExampleNode(string name)
 
         // After a pause, a failed check takes the tag as after a run.
         bool isSkipped = batch is { Details.IsForced: false } && HasTag && Version == KeptEntry.LabelOf(batch);
+        bool serves = HasTag && Traits.Value("runs-plain") != "fails";
+        bool hasPremise = batch.Plan?.HasPremiseFor(batch.Target!, Info.Name) == true;
+        if (Traits.Has("always-serves") || (hasPremise && !isSkipped && (serves || _record is null)))
+        {
+            return Ended(FailureText.Refusal(FailureText.InService));
+        }
+
         bool keepsTag = isSkipped && (_record!.IsUnchanged || _batch!.Rollout != batch.Rollout);
         _versionBefore = Version;
         _batch = batch;

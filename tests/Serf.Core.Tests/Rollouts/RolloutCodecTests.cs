@@ -1,5 +1,7 @@
 using System;
 using System.Buffers.Text;
+using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
@@ -33,6 +35,19 @@ public sealed class RolloutCodecTests
         Assert.Equal(plan, BatchPlan.Parse(plan.TagValue));
         Assert.Equal(new BatchPlan(3, Health: null), BatchPlan.Parse(PlanOf("03")));
         Assert.Equal(new BatchPlan(3, Health: null) { PauseSeconds = 90 }, BatchPlan.Parse(PlanOf("030000005A")));
+    }
+
+    [Fact]
+    public void A_premise_has_a_bit_for_each_name()
+    {
+        List<ByteString> names = [.. Enumerable.Range(0, 20).Select(static index => ByteString.FromText($"web{index}"))];
+        List<bool> flags = [.. Enumerable.Range(0, 20).Select(static index => index is 1 or 8)];
+        BatchPlan plan = new(3, Health: null) { Premise = BatchPlan.BitsOf(flags) };
+
+        Assert.Equal(PlanOf("0300000000020201"), plan.TagValue);
+        Assert.Equal(plan, BatchPlan.Parse(plan.TagValue));
+        Assert.Equal(flags, names.ConvertAll(name => plan.HasPremiseFor(EventTarget.Of(names, []), name)));
+        Assert.True(BatchPlan.BitsOf([false]).IsEmpty);
     }
 
     [Theory]

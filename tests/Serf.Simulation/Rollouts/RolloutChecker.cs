@@ -275,8 +275,12 @@ internal sealed class RolloutChecker(SimCluster cluster, ServiceLog log) : Agent
     private bool IsWithinLimits(List<Machine> away, RolloutPart part, SimRun starting)
     {
         RolloutOptions options = part.Rollout.Options;
-        List<Machine> counted = away.FindAll(machine => !options.PassesSick || IsTaken(machine));
+        List<Machine> counted = away.FindAll(machine => !MayBePassed(machine) || IsTaken(machine));
         return counted.Count <= part.OutageCountMax && counted.Count(IsAwaited) <= options.BatchSize.Number;
+
+        // One that went down without a word runs its batch only if it is out of service anyway.
+        bool MayBePassed(Machine machine) =>
+            options.PassesSick || (options.Keeps && part.SentWhileSilent.Any(machine.HasHad));
 
         bool IsAwaited(Machine machine) =>
             !part.GivenUp.Any(machine.HasHad) && (!options.Keeps || IsTaken(machine) || IsNew(machine));

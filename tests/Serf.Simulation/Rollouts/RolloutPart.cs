@@ -45,6 +45,9 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
     /// <summary>The nodes that were listed as down when they got their batch.</summary>
     public HashSet<string> SentWhileDown { get; } = [];
 
+    /// <summary>The nodes that had not answered the survey before their last batch.</summary>
+    public HashSet<string> SentWhileSilent { get; } = [];
+
     /// <summary>The machines that a run had taken out of service when their batch was sent.</summary>
     public HashSet<Machine> SentWhileOut { get; } = [];
 
@@ -89,9 +92,10 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
 
     public bool HasSentTo(Machine machine) => _sent.Any(machine.HasHad);
 
-    /// <summary>The client has seen it down after the last batch, and the rollout has not begun there.</summary>
+    /// <summary>The client has seen it down after the last batch, and has neither heard of a run there nor taken it.</summary>
     public bool HasLostBeforeBatch(Machine machine) => MembersAtBatch is not null && _downSinceBatch.Any(machine.HasHad)
-        && !machine.Runs.Exists(run => run.Event.Rollout.Hash == number);
+        && !machine.Runs.Exists(
+            run => run.Event.Rollout.Hash == number && (log.HasTaken(run) || !SentWhileSilent.Any(machine.HasHad)));
 
     public void ObserveMachines()
     {
@@ -138,6 +142,8 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
         SentWhileOut.RemoveWhere(IsInBatch);
         SentWhileOut.UnionWith(
             log.Outages.Where(run => run.Event.Name == rollout.Options.Name).Select(static run => run.Machine).Where(IsInBatch));
+        SentWhileSilent.ExceptWith(batch.Select(NameOf));
+        SentWhileSilent.UnionWith(batch.Select(NameOf).Except(Surveyed));
         MembersAtBatch = Members;
         _downSinceBatch.Clear();
         _sent.UnionWith(batch.Select(NameOf));

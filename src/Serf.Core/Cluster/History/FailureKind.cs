@@ -27,6 +27,9 @@ internal enum FailureKind : byte
     /// <summary>The node has not started a batch, because the command of an older rollout still runs.</summary>
     RefusedForOlderRollout,
 
+    /// <summary>The node has not started a batch that was meant to take no server out of service.</summary>
+    RefusedInService,
+
     /// <summary>The run is over, and the node has not returned or passed its check so far.</summary>
     Unchecked,
 
@@ -60,7 +63,7 @@ internal static class FailureKinds
         /// <summary>The agent that reports it has started no process.</summary>
         public bool IsRefusal =>
             kind is FailureKind.Refused or FailureKind.RefusedByNewAgent or FailureKind.RefusedByStoppingAgent
-                or FailureKind.StoppedBeforeStart or FailureKind.RefusedForOlderRollout;
+                or FailureKind.StoppedBeforeStart or FailureKind.RefusedForOlderRollout or FailureKind.RefusedInService;
 
         /// <summary>A request to stop has taken effect.</summary>
         public bool IsStop => kind is FailureKind.Stopped or FailureKind.StoppedBeforeStart;

@@ -41,6 +41,9 @@ internal static class FailureText
     /// <summary>The reason for a refusal of the kind <see cref="FailureKind.RefusedForOlderRollout"/>.</summary>
     public const string OlderRolloutRuns = "the command of an older rollout still runs";
 
+    /// <summary>The reason for a refusal of the kind <see cref="FailureKind.RefusedInService"/>.</summary>
+    public const string InService = "the node may be in service, which the sender of this batch did not expect";
+
     /// <summary>The beginning of the reason of a job that a handler has given back, because it cannot start.</summary>
     public const string CannotStart = "cannot start";
 
@@ -66,6 +69,7 @@ internal static class FailureText
         (RefusalPrefix + PerhapsSignedBeforeStart, FailureKind.RefusedByNewAgent),
         (RefusalPrefix + ShuttingDown, FailureKind.RefusedByStoppingAgent),
         (RefusalPrefix + OlderRolloutRuns, FailureKind.RefusedForOlderRollout),
+        (RefusalPrefix + InService, FailureKind.RefusedInService),
         (RefusalPrefix, FailureKind.Refused),
         (Unchecked, FailureKind.Unchecked),
         (StopPrefix, FailureKind.Stopped),

@@ -116,6 +116,9 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     /// <summary>It takes part in the trees of long events.</summary>
     public bool HoldsLongEvents => IsAtLeast(24);
 
+    /// <summary>It can read the premise of a batch, and refuses one whose premise is false.</summary>
+    public bool ChecksPremises => IsAtLeast(24);
+
     /// <summary>It takes the orders of <c>serf once -forget</c>.</summary>
     public bool ForgetsJobs => IsAtLeast(22);
 

@@ -42,10 +42,14 @@ internal sealed class ResultResponder(
 
     // Requesters whose events have new results.
     private readonly List<Requester> _due = [];
+    private readonly RecentSet<EventId> _unwritable = new(Limits.RunWatchCountMax);
     private int _responseCount;
 
     /// <summary>A member waits for the results of some event.</summary>
     public bool IsAwaited => _requesters.Count > 0;
+
+    /// <summary>Whether this node has answered that it cannot store the event.</summary>
+    public bool HasReportedUnwritable(EventId id) => _unwritable.Contains(id);
 
     public void HandleRequest(
         ClusterMember member, ulong token, EventId id, RetryRequest retry, int outputSizeMax,
@@ -125,7 +129,7 @@ internal sealed class ResultResponder(
 
         _responseCount++;
         Ask(runs, requester.Id, retry, found => Node.Later(
-            now => AddDiskError(Review(found, requester.Id), Respond, now)));
+            now => AddDiskError(requester.Id, Review(found, requester.Id), Respond, now)));
 
         void Respond(EventReport report, Instant now)
         {
@@ -152,7 +156,7 @@ internal sealed class ResultResponder(
     }
 
     // The status stays "unknown": the event may still run here, and earlier releases go on waiting for that.
-    private void AddDiskError(EventReport report, Action<EventReport, Instant> respond, Instant now)
+    private void AddDiskError(EventId id, EventReport report, Action<EventReport, Instant> respond, Instant now)
     {
         if (report is not { State: RunState.Unknown, NeverReceives: false } || store?.Error is null)
         {
@@ -165,6 +169,7 @@ internal sealed class ResultResponder(
             List<HandlerResult> results = [];
             if (error is not null)
             {
+                _unwritable.Add(id);
                 results.Add(new HandlerResult("", 1, FailureText.Unwritable(error), default, 0, [], IsOver: false));
             }
 

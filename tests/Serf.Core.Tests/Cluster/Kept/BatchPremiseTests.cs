@@ -1,0 +1,147 @@
+using System;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rollouts;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Kept;
+using Serf.Simulation.Rollouts;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.Kept;
+
+/// <summary>A batch that its client counts as free must not take a server out of service.</summary>
+public sealed class BatchPremiseTests
+{
+    private static readonly ByteString _name = ByteString.FromText("site");
+
+    private readonly SimCluster _cluster = new(SimCluster.NewWorld(seed: 1, machineCountMax: 2));
+    private readonly Programs _programs = new();
+    private readonly Machine _entry;
+    private readonly Machine _server;
+    private bool _isDeploy;
+    private ulong _serial;
+
+    public BatchPremiseTests()
+    {
+        (_entry, _server) = (_cluster.Add(), _cluster.Add());
+        _server.Handlers.AddRange(["user:site=first", "user:site=second"]);
+        _cluster.Observers.Add(_programs);
+        _cluster.Form(2);
+        _cluster.Run(5);
+    }
+
+    [Theory]
+    [InlineData(true, "good", false)]
+    [InlineData(true, "bad", true)]
+    [InlineData(true, null, false)]
+    [InlineData(false, "good", false)]
+    [InlineData(false, "bad", true)]
+    [InlineData(false, null, false)]
+    public void Only_a_server_that_is_out_of_service_runs_it(bool isDeploy, string? before, bool runs)
+    {
+        _isDeploy = isDeploy;
+        if (before is not null)
+        {
+            Send(before, hasPremise: false);
+            _cluster.Run(30);
+        }
+
+        Send("next", hasPremise: true);
+        _cluster.Run(30);
+
+        Assert.Equal(runs ? (isDeploy ? 1 : 2) : 0, RunsOf("next"));
+        Assert.Equal(!runs, _programs.HasRefused);
+    }
+
+    [Fact]
+    public void A_server_refuses_it_if_the_run_before_succeeds_meanwhile()
+    {
+        _server.Handlers.RemoveAt(1);
+        _server.Agent!.Reload();
+        Send("good", hasPremise: false);
+        _cluster.RunUntil(() => RunsOf("good") == 1 ? null : "the first version has not begun");
+        Send("next", hasPremise: true);
+        _cluster.Run(30);
+
+        Assert.Equal(0, RunsOf("next"));
+        Assert.Equal("good", _server.Agent!.KeptTagOf(_name));
+    }
+
+    [Fact]
+    public void A_server_that_has_the_version_has_nothing_to_refuse()
+    {
+        Send("good", hasPremise: false);
+        _cluster.Run(30);
+        Send("good", hasPremise: true);
+        _cluster.Run(30);
+
+        Assert.False(_programs.HasRefused);
+    }
+
+    // A rollback goes on when it hears of the full disk. Any other rollout counts that as a failure.
+    [Theory]
+    [InlineData(true, true, 0)]
+    [InlineData(true, false, 2)]
+    [InlineData(false, true, 2)]
+    public void A_server_that_has_reported_a_full_disk_refuses_the_batch_of_a_rollback(
+        bool isRollback, bool isAsked, int runCount)
+    {
+        Send("good", hasPremise: false);
+        _cluster.Run(30);
+        _server.FillDisk(DiskParts.Store, seconds: 10);
+        Send("next", hasPremise: false, isRollback, id => _cluster.After(2, () =>
+        {
+            if (isAsked)
+            {
+                new AgentConnection(_entry.Agent!, static () => { })
+                    .Read(id, wait: null, static (_, _) => { }, static _ => { });
+            }
+        }));
+        _cluster.Run(90);
+
+        Assert.Equal(runCount, RunsOf("next"));
+    }
+
+    private int RunsOf(string version) =>
+        _server.Runs.FindAll(run => ByteText.FromBytes(run.Event.Payload) == version).Count;
+
+    private void Send(string version, bool hasPremise, bool isRollback = false, Action<EventId>? sent = null)
+    {
+        SimAgent agent = _entry.Agent!;
+        KeptDetails details = new() { Label = _isDeploy ? version : "", FirstSerial = 1, IsRollback = isRollback };
+        EventTarget target = EventTarget.Of([], []).With(new KeepMark(KeepStep.Attempt, ++_serial)).With(details);
+        target = _isDeploy ? target.With(new RemoteCommand(60)) : target;
+        byte[] payload = ByteText.ToBytes(version);
+        ByteString attempt =
+            new KeptSubject("site", _isDeploy).WireNameOf(target, payload, agent.WallTime, SimSigner.Key);
+        agent.Send(attempt, payload, coalesce: false, static (_, error) => Assert.Null(error));
+
+        BatchPlan plan = new(1, Health: null) { Premise = BatchPlan.BitsOf([hasPremise]) };
+        target = target.With(new KeepMark(KeepStep.Batch, _serial))
+            .ForBatch([ByteString.FromText(_server.Name)], new(0, _serial), plan);
+        SentRollout rollout = new(new RolloutOptions(_name, target, payload, new(1)));
+        agent.Send(rollout.WireNameOf(target, payload, agent.WallTime), payload, coalesce: false, (id, error) =>
+        {
+            Assert.Null(error);
+            sent?.Invoke(id);
+        });
+    }
+
+    private sealed class Programs : AgentObserver
+    {
+        public bool HasRefused { get; private set; }
+
+        public override void OnRunStarted(SimRun run)
+        {
+            run.Duration = TimeSpan.FromSeconds(3);
+            run.Failure = ByteText.FromBytes(run.Event.Payload) == "bad" ? SimRun.ExitFailure : null;
+        }
+
+        public override void OnOutcome(
+            SimAgent agent, HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver) =>
+            HasRefused |= outcome.Kind == FailureKind.RefusedInService;
+    }
+}
