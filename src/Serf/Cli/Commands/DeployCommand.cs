@@ -285,7 +285,6 @@ internal sealed class DeployCommand(FlagSet flags) : KeptClientCommand(flags, "d
 
         // The nodes that the deploy has not reached stay as they are.
         VersionFlags.IsForced.Value = false;
-        rollout.IsAutomatic = true;
         kept.IsAutomatic = true;
         Verdicts.BeginRollback();
         _ = rollout.RollBack(kept, version, _key);

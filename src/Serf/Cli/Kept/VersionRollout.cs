@@ -34,9 +34,6 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
     /// <inheritdoc cref="RolloutOptions.Overlaps"/>
     public bool Overlaps { get; set; }
 
-    /// <summary>The next rollout is that of <c>-auto-rollback</c>, so the flags were typed for another.</summary>
-    public bool IsAutomatic { get; set; }
-
     /// <summary>The serial of the last rollout that has begun; 0 for none.</summary>
     public ulong Serial { get; private set; }
 
@@ -81,7 +78,9 @@ internal sealed class VersionRollout(CliContext context, RpcClient client, Versi
         EventTarget target = kept.Plan(version with { Details = details });
         bool isReachable = ExpectFlag.Parse(flags.Expect) is not { } goal || kept.Planner.CanReach(goal);
         Next.RepeatsExpect = isReachable;
-        if (IsAutomatic && !isReachable)
+
+        // The flags were typed for the deploy.
+        if (kept.IsAutomatic && !isReachable)
         {
             flags.Expect.Value = "alive";
         }
