@@ -83,6 +83,9 @@ internal sealed class PaxosProposal(Winner proposal, OnceParameters parameters, 
     /// <summary>Called with the chosen change, for a call that changes the voters.</summary>
     public Action<Winner, Instant>? Decided { get; init; }
 
+    /// <summary>Asked before the call proposes a winner that a voter has accepted. False ends the call.</summary>
+    public Func<Winner, Instant, bool>? MayComplete { get; init; }
+
     /// <summary>The voters that are asked; null while there is no agreed set.</summary>
     public VoterSet? Set { get; private set; }
 

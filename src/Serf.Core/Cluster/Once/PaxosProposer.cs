@@ -49,8 +49,13 @@ internal sealed class PaxosProposer(
 
     /// <summary>Proposes to add or remove a voter. The voters may choose another node's proposal.</summary>
     /// <param name="isWanted">False withdraws the proposal. If a voter has accepted it, it may still be chosen.</param>
+    /// <param name="mayComplete">
+    /// Gets a change that a voter has accepted earlier, which must be proposed instead. False withdraws the proposal.
+    /// </param>
     /// <param name="onCompleted">Runs when the set has changed, or after a withdrawal or a timeout.</param>
-    public void Propose(Voter change, Func<bool> isWanted, Action<Instant> onCompleted, Instant now)
+    public void Propose(
+        Voter change, Func<bool> isWanted, Func<Voter, Instant, bool> mayComplete, Action<Instant> onCompleted,
+        Instant now)
     {
         Invariant.Holds(!IsChanging, "a node proposes one change at a time");
         VoterSet set = store.Set!;
@@ -59,7 +64,12 @@ internal sealed class PaxosProposer(
         OnceParameters parameters =
             new(default, 0, TimeSpan.FromSeconds(OnceCoordinator.KeepSecondsMax), _changeTimeout + TravelTime);
         OnceClient client = new(() => store.Set == set && isWanted(), _ => Node.Later(onCompleted));
-        Begin(new PaxosProposal(new Winner(change.Id, change.Name), parameters, client, now) { Decided = Apply }, now);
+        PaxosProposal call = new(new Winner(change.Id, change.Name), parameters, client, now)
+        {
+            Decided = Apply,
+            MayComplete = (winner, at) => mayComplete(new Voter(winner.Node, winner.Call), at),
+        };
+        Begin(call, now);
 
         void Apply(Winner winner, Instant at)
         {
@@ -204,6 +214,12 @@ internal sealed class PaxosProposer(
         {
             // A winner that any voter has accepted may have started already.
             Winner winner = latest.Accepted == default ? call.Proposal : latest.Winner;
+            if (winner != call.Proposal && call.MayComplete?.Invoke(winner, now) == false)
+            {
+                End(call, new OnceResult(OnceOutcome.NoMajority, ""), now);
+                return true;
+            }
+
             call.Want(new Vote(own, own, winner), now);
         }
         else if (rival.IsAbove(own) && call.OutbidAt == Instant.Never)

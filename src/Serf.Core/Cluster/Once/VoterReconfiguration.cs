@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Members;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
 namespace Serf.Cluster.Once;
 
@@ -32,6 +33,9 @@ internal sealed class VoterReconfiguration(
     private Instant _silentSince = Instant.Never;
     private Instant _askAt;
     private bool _isProposing;
+
+    // A change that a voter has accepted, and that this node has declined to complete.
+    private InterruptedChange? _interrupted;
 
     /// <summary>The set, a member or its status has changed.</summary>
     public void Wake(Instant now)
@@ -86,6 +90,11 @@ internal sealed class VoterReconfiguration(
         {
             DueAt = Instant.Min(DueAt, turnAt);
         }
+        else if (_interrupted is { } interrupted && interrupted.Set == set
+            && MayCostMajority(set, interrupted.Change, now))
+        {
+            AwaitMajority(interrupted, now);
+        }
         else if (Choose(set, candidates, improvements, turnAt, now) is { } change)
         {
             _isProposing = true;
@@ -93,7 +102,11 @@ internal sealed class VoterReconfiguration(
             // A proposal may wait seconds for a majority, and further voters may retire meanwhile.
             bool isOptional = improvements.Contains(change) && OutlastsDepartures(set.Next(change), now);
             proposer.Propose(
-                change, () => !isOptional || OutlastsDepartures(set.Next(change), Node.Swim.Now), EndProposal, now);
+                change,
+                () => !isOptional || OutlastsDepartures(set.Next(change), Node.Swim.Now),
+                (earlier, at) => MayComplete(set, earlier, at),
+                EndProposal,
+                now);
         }
     }
 
@@ -105,6 +118,46 @@ internal sealed class VoterReconfiguration(
     {
         _isProposing = false;
         DueAt = now;
+    }
+
+    // The earlier change may have been chosen, so no other may take its place. But its reason may be long gone.
+    private bool MayComplete(VoterSet set, Voter earlier, Instant now)
+    {
+        // It was checked just before this proposal. On slow disks, those answers are no longer recent.
+        bool isChecked = _interrupted is { } known && known.Set == set && known.Change == earlier;
+        if (isChecked || !MayCostMajority(set, earlier, now))
+        {
+            return true;
+        }
+
+        _interrupted = new InterruptedChange(set, earlier);
+        return false;
+    }
+
+    private bool MayCostMajority(VoterSet set, Voter change, Instant now)
+    {
+        // A voter that is down or is going would soon be of no use to the present set either.
+        if (set.Has(change) && !roster.With(VoterStanding.Alive, now).Contains(change))
+        {
+            return false;
+        }
+
+        return !VoterRoster.HasMajority(set.Next(change), voter => roster.Answers(voter, now));
+    }
+
+    private void AwaitMajority(InterruptedChange interrupted, Instant now)
+    {
+        VoterSet next = interrupted.Set.Next(interrupted.Change);
+        List<Voter> silent = [.. next.Voters.Where(voter => !roster.Answers(voter, now))];
+        AskSilent(silent, now);
+        if (!interrupted.IsReported && silent.TrueForAll(voter => peers.IsSilent(voter.Name, _silentSince, now)))
+        {
+            interrupted.IsReported = true;
+            Node.Log.Write(
+                LogLevel.Warn,
+                $"serf: Once: the voters cannot change: an interrupted change to {next} comes first, and would leave "
+                + $"no majority; no answer from {MissingVoters.Names(silent.ConvertAll(static voter => voter.Name))}");
+        }
     }
 
     private bool WantsCandidate(List<ClusterMember> candidates, int expectedCount)
@@ -229,5 +282,14 @@ internal sealed class VoterReconfiguration(
         gossip.Ask(silent, now);
         bool isAwaited = silent.Exists(voter => now < _silentSince + (2 * peers.PatienceWith(voter.Name)));
         DueAt = Instant.Min(DueAt, now + (isAwaited ? peers.AskInterval : _silentInterval));
+    }
+
+    private sealed class InterruptedChange(VoterSet set, Voter change)
+    {
+        public VoterSet Set => set;
+
+        public Voter Change => change;
+
+        public bool IsReported { get; set; }
     }
 }

@@ -156,6 +156,45 @@ public sealed class VoterLifetimeTests
     }
 
     [Fact]
+    public void An_interrupted_removal_of_a_voter_that_is_back_waits_while_it_would_cost_the_majority()
+    {
+        Machine[] servers = FormWithInterruptedRemovalOfLast();
+        List<string> warnings = [];
+        _cluster.World.Log = (host, _, text) =>
+            warnings.AddRange(text.Contains("cannot change", StringComparison.Ordinal) ? [$"{host.Name} {text}"] : []);
+        Stop(servers[1], servers[2]);
+
+        servers[0].Remove(servers[1], prune: true);
+        _cluster.Run(30);
+
+        Assert.Equal(OnceOutcome.Won, Call(servers[3], "monday").Outcome);
+        Assert.Contains(
+            "n0 serf: Once: the voters cannot change: an interrupted change to n0, n1, n2, n3 comes first, and would "
+            + "leave no majority; no answer from n1, n2",
+            warnings);
+        Assert.Distinct(warnings);
+
+        Start(servers[2]);
+        Assert.Equal("n0, n2, n3, n4", $"{servers[0].Set}");
+        Assert.Equal(OnceOutcome.Taken, Call(servers[4], "monday").Outcome);
+    }
+
+    [Fact]
+    public void An_interrupted_removal_that_leaves_a_majority_delays_no_other_change()
+    {
+        Machine[] servers = FormWithInterruptedRemovalOfLast();
+        ulong epoch = (ulong)servers[0].Set!.Epoch;
+        Stop(servers[1]);
+
+        servers[0].Remove(servers[1], prune: true);
+        _cluster.Run(5);
+
+        // The last server is removed and added again.
+        Assert.Equal(epoch + 3, (ulong)servers[0].Set!.Epoch);
+        Assert.Equal("n0, n2, n3, n4", $"{servers[0].Set}");
+    }
+
+    [Fact]
     public void A_call_that_only_its_own_node_has_accepted_does_not_release_the_winner()
     {
         Machine[] servers = Form(3);
@@ -302,6 +341,25 @@ public sealed class VoterLifetimeTests
 
         Start([.. _cluster.Machines]);
         return [.. _cluster.Machines];
+    }
+
+    // The power fails when only the first of five voters has accepted the removal of the last. All start again.
+    private Machine[] FormWithInterruptedRemovalOfLast()
+    {
+        _ = Form(4);
+        Machine[] servers = Form(1, NodeLifetime.Unspecified);
+        servers[4].Leave();
+        _cluster.RunUntil(
+            () => servers[0].Agent!.Votes!.Find(default) == default ? "no change is proposed" : null, step: 0.0001);
+        Array.ForEach(servers[1..], other => _cluster.Cut(0, other.Slot, seconds: 1));
+        _cluster.Run(0.05);
+        Array.ForEach(servers, static server => server.Kill());
+        _cluster.Run(2);
+        Start(servers);
+
+        Assert.Equal("n0, n1, n2, n3, n4", $"{servers[0].Set}");
+        Assert.Equal("n4", $"{servers[0].Agent!.Votes!.Find(default).Winner.Node}");
+        return servers;
     }
 
     private void Start(params Machine[] machines)
