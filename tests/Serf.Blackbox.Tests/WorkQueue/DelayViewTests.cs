@@ -44,6 +44,7 @@ public sealed class DelayViewTests : QueueTest
 
         JsonNode job = JsonNode.Parse(port.Get($"/v1/jobs/{id}").Body)!;
         long due = ((DateTimeOffset)job["due"]!).ToUnixTimeMilliseconds();
+        Eventually.True("the page is renewed", Eventually.Patience, () => Series(port).Except(before).Any());
         string[] changed = [.. Series(port).Except(before)];
         Assert.Equal(2, changed.Length);
         Assert.Equal("""serf_jobs_delayed{queue="queue"} 1""", changed[0]);

@@ -1,7 +1,6 @@
 using System;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
-using Serf.Cluster;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 
