@@ -63,8 +63,7 @@ internal sealed class OutageCheck(
     /// <summary>Time has passed, in which an outage may have begun or ended.</summary>
     public void Forget() => (IsAsked, Answer) = (false, null);
 
-    // A refusal says nothing about the application. Nor does a check that needs what its command has unpacked, in a
-    // directory that is long gone.
+    // A refusal says nothing about the application. Nor does a check whose program cannot start.
     private static bool IsAnswer(HandlerResult result) =>
         FailureText.StatusOf(result.Failure) is not (null or NotExecutable or NotFound)
         || result.Failure.StartsWith(FailureText.TimeoutPrefix, StringComparison.Ordinal);

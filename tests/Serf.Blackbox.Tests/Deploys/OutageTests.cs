@@ -55,6 +55,30 @@ public sealed class OutageTests : DeployCluster
         Assert.Equal("v1", TagOf(web2));
     }
 
+    [Theory]
+    [InlineData("echo 1 >port", "cat port")]
+    [InlineData("mkdir app; touch app/port", "test -e app/port")]
+    [InlineData("touch app.pid", "ls | grep pid")]
+    [InlineData("echo new >settings", "grep new settings")]
+    [InlineData("rm settings", "test ! -e settings")]
+    public void A_check_that_needs_what_its_command_has_left_does_not_stop_the_rollback(string command, string check)
+    {
+        CliResult undone = FailOnSecondOfThree(command, $"{check} && test ! -e {PathOf("sick-$SERF_SELF_NAME")}", "sick-web3");
+
+        AssertEnds(1, "(?s)web1: the check has not run .*needs files that were removed.*Kept app v1", undone);
+        Assert.DoesNotContain("looks like an outage", undone.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_check_that_needs_only_the_sent_files_shows_an_outage_whatever_its_command_has_unpacked()
+    {
+        string check = $"grep old settings && test ! -e {PathOf("outage")}";
+
+        CliResult stopped = FailOnSecondOfThree("mkdir app; touch app/port", check, "outage");
+
+        AssertEnds(1, "fails on web1 too, which is in service: .*\n.*looks like an outage", stopped);
+    }
+
     [Fact]
     public void A_server_runs_only_the_check_of_a_version_in_service_and_only_while_both_keys_are_listed()
     {
@@ -96,5 +120,22 @@ public sealed class OutageTests : DeployCluster
         AssertEnds(1, "(?s)fails on web1 too.*\nAfter the outage, run: serf rollback app v1\n$", outage);
         Assert.DoesNotContain("-expect", outage.Error, StringComparison.Ordinal);
         Assert.Equal("v1", Runs("web1"));
+    }
+
+    // web3 makes the file `trouble` while it installs v2. web1 still has v1, and has restarted since its check.
+    private CliResult FailOnSecondOfThree(string command, string check, string trouble)
+    {
+        Machine web1 = Server("web1", Web);
+        Machine web2 = Server("web2", Web);
+        Server("web3", Web);
+        CliResult Deploy(string version) => Anna(
+            web1, "deploy", "-batch=1", "-auto-rollback", $"-file={Write("settings", "old")}", $"-check={check}",
+            "-check-timeout=2s", "app", version, "--",
+            $"{command}; [ $SERF_SELF_NAME-$SERF_DEPLOY_VERSION != web3-v2 ] || touch {PathOf(trouble)}");
+        AssertEnds(0, "Kept app v1", Deploy("v1"));
+        ShutDown(web1, web2);
+        Boot(web1);
+        AwaitRow(web1, 0, "app v1 - 3 of 3");
+        return Deploy("v2");
     }
 }

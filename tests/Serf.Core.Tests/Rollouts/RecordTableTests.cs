@@ -33,6 +33,25 @@ public sealed class RecordTableTests
         Assert.Equal(Body, table.Encode());
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(200)]
+    public void The_changed_names_of_a_success_are_stored_and_unknown_in_an_earlier_file(int count)
+    {
+        string[] names = [.. Enumerable.Range(0, count).Select(static index => $"file {index}")];
+        RecordTable table = RecordTable.Decode(Body);
+        Assert.Null(table.Find(Text("notify"))!.Run.ChangedNames);
+        table.Find(Text("notify"))!.Run.ChangedNames = names;
+
+        RecordedRun stored = RecordTable.Decode(table.Encode()).Find(Text("notify"))!.Run;
+
+        Assert.Equal(names, stored.ChangedNames);
+        Assert.Empty(stored.ToRecord().Output);
+        byte[] bytes = ChangedNames.Encode(names);
+        Assert.All(Enumerable.Range(1, bytes.Length), cut => Assert.Null(ChangedNames.Decode(bytes[cut..])));
+    }
+
     [Fact]
     public void A_body_that_ends_within_a_record_keeps_the_earlier_ones_and_admits_the_loss()
     {

@@ -111,6 +111,11 @@ internal sealed class CommandRunner(
 
     public override void Complete(CommandRun script, HandlerInvocation invocation, RunOutcome outcome)
     {
+        if (script.CheckDirectory is { HasMissedFiles: true })
+        {
+            outcome = RunOutcome.Refused("the check needs files that were removed with the directory of the deploy");
+        }
+
         Log(script, outcome.IsSuccess ? LogLevel.Info : LogLevel.Warn, outcome.Failure ?? "ok");
         Records.End(script.Event, outcome, isOver: true, isLast: true);
         Observer.CommandEnded(invocation, script.Command, outcome);
@@ -260,6 +265,10 @@ internal sealed class CommandRunner(
             if ((error ?? directory.FileError) is { } cause)
             {
                 Complete(run, check, RunOutcome.Refused(cause));
+            }
+            else if (Records.ChangedNamesOf(version.Name) is not { } names || !directory.TryWatch(names))
+            {
+                Complete(run, check, RunOutcome.Refused("the check may need files that were removed after the deploy"));
             }
             else if (!TryCompleteWithoutRun(run, check))
             {

@@ -179,6 +179,7 @@ internal sealed class HealthCheck(
 
         if (outcome.IsSuccess)
         {
+            slot.Run.ChangedNames = _event.IsDeploy ? Directory!.FindChanges() : null;
             End(failure: null);
             return;
         }
