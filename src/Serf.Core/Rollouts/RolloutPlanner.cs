@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Cluster.Turns;
@@ -112,6 +113,13 @@ internal sealed partial class RolloutPlanner
     /// <summary>The nodes that have succeeded, or have not begun and are not known to be out of service.</summary>
     public int SoundCount =>
         Outcome.SucceededCount + Rest.Count(static one => one.Report is null && !BatchRule.IsOutOfService(one.Service));
+
+    /// <summary>The nodes without a batch that still serve, after they have failed the check of a repeat.</summary>
+    public List<string> FailedInService =>
+    [
+        .. Rest.Where(one => BatchRule.Serves(one) && _survey.LastOf(one.Name) is { State: RecordState.Failed })
+            .Select(static one => one.Name).Order(StringComparer.Ordinal),
+    ];
 
     /// <summary>A batch that was read with a time limit will be read again.</summary>
     public bool FollowsRunning => _servers.All.Exists(static one => one.IsRunning);

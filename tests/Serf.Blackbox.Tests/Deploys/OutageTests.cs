@@ -26,7 +26,8 @@ public sealed class OutageTests : DeployCluster
 
         AssertEnds(1, "fails on web2 too, which is in service: exit status 1: no database\n.*looks like an outage", stopped);
         AssertEnds(1, "\nTo finish the rollback: serf rollback app v1\n$", stopped);
-        Assert.DoesNotContain("-expect=", stopped.Error, StringComparison.Ordinal);
+        AssertEnds(1, "\nIf v1 works on the others, .* the last server: serf rollback -expect=1 app v1\n", stopped);
+        Assert.DoesNotContain("add -expect", stopped.Error, StringComparison.Ordinal);
         Assert.Equal(("v1 v2", "v2"), (Runs("web2"), TagOf(web2)));
         Assert.Null(TagOf(web2, "kept-failed"));
         Assert.DoesNotMatch("failed on [^\"]*web2", web1.Cli("top", "-format=json").Output);

@@ -40,7 +40,7 @@ public sealed class VerdictTests : DeployCluster
 
         AssertEnds(1, "its check on web2. web1 has v1, unchecked.\nTo install it again: serf deploy -force app v1\n$", repeat);
         Assert.DoesNotMatch("not kept|rollback|-expect", repeat.Error);
-        AwaitMatch(web1, 0, "app v1 has not passed its last check on web2. If an outage is the cause, mend that first. To install", "top");
+        AwaitMatch(web1, 0, "app v1 has not passed its last check on web2. If an outage is the cause, mend that first. Only if there is none", "top");
         AssertEnds(
             1, "its check on web2. web1 has v1, unchecked.\nTo install it again: serf deploy -force app v1\n$",
             Anna(web1, "deploy", "-auto-rollback", "app", "v1"));

@@ -95,7 +95,7 @@ internal sealed class AdviceCheck(Func<ExampleFleet> prepare, string command)
             return (words[1].Value == "rollback" ? "rollback to=" : "sign ") + words[3].Value + words[2].Value;
         }
 
-        if (Regex.Match(line, @"add( -expect=\d+)") is { Success: true } flag)
+        if (Regex.Match(line, @"add( -expect=\w+)") is { Success: true } flag)
         {
             bool isForRollback = line.EndsWith(" to the rollback", StringComparison.Ordinal);
             return (isForRollback ? $"rollback to={fleet.Status.Versions[0].Label} -batch=1" : command) + flag.Groups[1].Value;

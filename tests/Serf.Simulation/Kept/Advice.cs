@@ -22,7 +22,7 @@ internal sealed partial record Advice(string Text, TypedCommand Command, bool Ne
     [GeneratedRegex("^Mend |After the outage")]
     private static partial Regex Repair { get; }
 
-    [GeneratedRegex("works on the others|in spite of a broken node")]
+    [GeneratedRegex("works on the others|in spite of (a broken node|the loss of)")]
     private static partial Regex ServerCondition { get; }
 
     [GeneratedRegex("^To (finish|try again)")]
@@ -43,7 +43,7 @@ internal sealed partial record Advice(string Text, TypedCommand Command, bool Ne
                 || (line.StartsWith("To finish", StringComparison.Ordinal) && lines.Exists(Repair.IsMatch));
             foreach (Match command in WholeCommand.Matches(line))
             {
-                bool givesUp = line[..command.Index].EndsWith("To give it up: ", StringComparison.Ordinal);
+                bool givesUp = line[..command.Index].EndsWith("give it up: ", StringComparison.Ordinal);
                 TypedCommand typed = TypedCommand.Parse(command.Value, name);
                 yield return new(line, typed, needsRepair && !givesUp)
                 {

@@ -17,9 +17,13 @@ internal static class Remedies
     public const string Repeat = "Mend the cause, and repeat its command";
     public const string RepeatOrRun = "Repeat its command, or run: ";
     public const string OutageFirst = "If an outage is the cause, mend that first";
+    public const string IfNoOutage = "Only if there is none, ";
     public const string Finish = "Finish: ";
     public const string Wait = "It ends when the catch-up has finished. To see what runs and who waits: serf kept";
     public const string OfDrainedQueue = "Run on one of those nodes: serf queue -resume";
+
+    private const string OutageBeforeRollback =
+        "Look for an outage first, as of a database, in which a rollback would take another server";
 
     // More would not fit on a line.
     private const int NodeFlagCountMax = 5;
@@ -91,14 +95,17 @@ internal static class Remedies
         $"Mend the cause, and run: serf rollback {KeptVersionOf(status)}";
 
     /// <summary>For a version that has worked before. Its failure may well be an outage.</summary>
-    public static string OfFailedRollback(KeptStatus status) =>
-        $"If only that version is to blame, run: {Undo(status)}";
+    public static string OfFailedRollback(KeptStatus status)
+    {
+        string caution = RollbackRisksServer(status) ? OutageBeforeRollback + ". " : "";
+        return $"{caution}If only that version is to blame, run: {Undo(status)}";
+    }
 
     public static string OfStoppedAttempt(KeptStatus status) =>
         $"Check that, then repeat its command. To give it up: serf rollback {KeptVersionOf(status)}";
 
     public static string OfFailedCheck(KeptStatus status) => CautionBeforeForce(status)
-        ?? $"{OutageFirst}. To install it again: serf deploy -force {KeptVersionOf(status)}";
+        ?? $"{OutageFirst}. {IfNoOutage}install it again: serf deploy -force {KeptVersionOf(status)}";
 
     /// <summary>A version can be kept although it has taken a node down. It could take the next.</summary>
     /// <returns>Null unless a node is down that has not passed the kept version.</returns>
@@ -186,6 +193,20 @@ internal static class Remedies
         return isPlain ? word : $"'{word}'";
     }
 
-    private static string WayToGiveUp(string subject, KeptStatus status) =>
-        IsRollingBack(status) ? OfFailedRollback(status) : $"To give {subject} up: {Undo(status)}";
+    private static string WayToGiveUp(string subject, KeptStatus status)
+    {
+        if (IsRollingBack(status))
+        {
+            return OfFailedRollback(status);
+        }
+
+        return RollbackRisksServer(status)
+            ? $"{OutageBeforeRollback}. {IfNoOutage}give {subject} up: {Undo(status)}"
+            : $"To give {subject} up: {Undo(status)}";
+    }
+
+    // One server is out of service, and another serves a version that the rollback replaces. A typed one asks nobody.
+    private static bool RollbackRisksServer(KeptStatus status) => status is { IsDeploy: true, Record: not null }
+        && status.Nodes.Exists(static node => node.State == KeptNode.Failed)
+        && status.Nodes.Exists(static node => node is { State: KeptNode.Differs, Version: not "" });
 }

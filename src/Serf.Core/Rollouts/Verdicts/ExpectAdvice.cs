@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Cluster.Health;
 using Serf.Cluster.Kept;
@@ -28,7 +29,7 @@ internal sealed class ExpectAdvice(RolloutFacts facts)
             }
 
             // The next server would probably be lost too.
-            if (facts.GoneDown.Count > 0 || facts.IsOutage || facts.LooksLikeOutage)
+            if (facts.GoneDown.Count > 0 || facts.HasSignOfOutage || facts.LooksLikeOutage)
             {
                 return false;
             }
@@ -41,6 +42,11 @@ internal sealed class ExpectAdvice(RolloutFacts facts)
     private bool OthersHaveKeptVersion => facts is { IsRepeat: true, Status.IsUnfinished: false }
         && facts.Status.Nodes.TrueForAll(
             node => node.State is KeptNode.Current or KeptNode.Down || facts.FailureOn(node.Name) is not null);
+
+    // No program has failed, so the version is not in doubt, and no further failure needs to be allowed.
+    private bool LacksOnlyDown => facts.Failures.TrueForAll(static one => one.WasDownBeforeBatch)
+        && facts.SoundCount == facts.Succeeded.Count + facts.UnbegunCount
+        && facts.Version.Target is not { Nodes.Count: > 0 };
 
     // Only if no server in service could be asked.
     private List<string> Caution => facts.Answer is null ? [Remedies.OutageFirst] : [];
@@ -55,7 +61,7 @@ internal sealed class ExpectAdvice(RolloutFacts facts)
     /// <returns>What follows the explanation of the stop, on its line; empty for nothing.</returns>
     public string AfterExplanation()
     {
-        if (!facts.HasWayPast || facts.IsOutage)
+        if (!facts.HasWayPast || facts.HasSignOfOutage)
         {
             return "";
         }
@@ -69,6 +75,24 @@ internal sealed class ExpectAdvice(RolloutFacts facts)
         return $". If {facts.Label} works on the others, {risk}add -expect={facts.SoundCount}";
     }
 
+    /// <summary>
+    /// For a rollback that has found the check failing on a server with another version. That need not be an outage.
+    /// </summary>
+    /// <param name="rollbackWith">Writes this rollback with a flag.</param>
+    public List<string> LinesIfNoOutage(string asked, Func<string, string> rollbackWith)
+    {
+        if (facts is not { End: RolloutEnd.Failed, SoundCount: > 0 })
+        {
+            return [];
+        }
+
+        return
+        [
+            $"If {facts.Label} works on the others, because the version on {asked} is to blame instead, go on at the "
+            + $"risk of {RiskOf(facts.SoundCount)}: {rollbackWith($"-expect={facts.SoundCount}")}",
+        ];
+    }
+
     /// <summary>For a deploy: a server that fails its automatic rollback too will stop the next deploy.</summary>
     public List<string> LinesAfter(RolloutFacts back)
     {
@@ -77,7 +101,12 @@ internal sealed class ExpectAdvice(RolloutFacts facts)
             return [];
         }
 
+        // The repeat allows no failure, so no server needs to be asked.
         List<string> ways = WaysPast();
+        if (LacksOnlyDown && back.Failures.Count == 0)
+        {
+            return ways;
+        }
 
         // One that has passed it is not broken, unless only the deploy has a check that would show it.
         List<ServerFailure> broken = back.Failures;
@@ -100,11 +129,18 @@ internal sealed class ExpectAdvice(RolloutFacts facts)
         return count > 0 && !further.Exists(static one => one.HasGoneDown) ? [WayWithout(broken, count)] : [];
     }
 
+    private static string RiskOf(int count) => count == 1 ? "the last server" : "further servers";
+
     private List<string> WaysPast()
     {
         if (!MayGoPast)
         {
             return [];
+        }
+
+        if (LacksOnlyDown)
+        {
+            return [$"To go on in spite of the loss of {NamesOf(facts.Failures)}, add -expect=alive"];
         }
 
         // Their tags do not show that the version still works.
@@ -115,7 +151,8 @@ internal sealed class ExpectAdvice(RolloutFacts facts)
 
         if (facts.WorksSomewhere)
         {
-            return [WayPastBrokenNode];
+            // A repeat that has passed nowhere knows that only from tags, which an outage does not change.
+            return facts is { IsRepeat: true, Succeeded: [] } ? [.. Caution, WayPastBrokenNode] : [WayPastBrokenNode];
         }
 
         if (facts.Failures.TrueForAll(static one => one.WasSick))
@@ -141,10 +178,7 @@ internal sealed class ExpectAdvice(RolloutFacts facts)
         ? [.. Caution, WayWithout(facts.Failures, facts.SoundCount)]
         : [];
 
-    private string WayWithout(List<ServerFailure> broken, int count)
-    {
-        string risk = count == 1 ? "the last server" : "further servers";
-        return $"If {facts.Label} works on the others, go on without {NamesOf(broken)}, at the risk of {risk}: "
-            + $"add -expect={count}";
-    }
+    private string WayWithout(List<ServerFailure> broken, int count) =>
+        $"If {facts.Label} works on the others, go on without {NamesOf(broken)}, at the risk of {RiskOf(count)}: "
+        + $"add -expect={count}";
 }

@@ -3,6 +3,7 @@ using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
+using Serf.Primitives.Text;
 using static Serf.Rollouts.Verdicts.ServerFailure;
 
 namespace Serf.Rollouts.Verdicts;
@@ -11,6 +12,7 @@ namespace Serf.Rollouts.Verdicts;
 internal sealed partial class KeptVerdict
 {
     private const string Repeat = "Mend the cause, and repeat the command";
+    private const string MendOutage = "Mend the cause first: this looks like an outage, as of a database";
 
     // A repeat would be refused again, or would go on without the server that is down, and take the next one.
     private bool MayRepeat => facts.GoneDown.Count == 0 && (facts.Refusal.Length == 0 || facts.MayHaveChanged);
@@ -35,7 +37,7 @@ internal sealed partial class KeptVerdict
             return [$"{facts.Label} may have taken down {NamesOf(down)}, and could do the same to the next server"];
         }
 
-        if (facts.IsOutage)
+        if (facts.HasSignOfOutage)
         {
             return Outage();
         }
@@ -61,6 +63,11 @@ internal sealed partial class KeptVerdict
 
     private List<string> Outage()
     {
+        if (facts.FailedInService is [_, ..] failed)
+        {
+            return [$"The last check has failed on {NameList.Of(failed)} too, where nothing had changed", MendOutage];
+        }
+
         if (facts.Answer is not { HasPassed: false } answer)
         {
             return [];
@@ -70,13 +77,14 @@ internal sealed partial class KeptVerdict
         List<string> lines =
         [
             $"The check fails on {answer.Node} too, which is in service: {failure}",
-            "Mend the cause first: this looks like an outage, as of a database",
+            MendOutage,
         ];
 
         // A bad version that fails only after a while looks the same.
         if (facts.IsRollback && !answer.HasWantedVersion)
         {
-            lines.Add($"If the version on {answer.Node} is to blame instead, the rollback needs a lower -expect");
+            lines.AddRange(new ExpectAdvice(facts)
+                .LinesIfNoOutage(answer.Node, flag => next.Rollback($"{flag} {ArgumentsOfRollback()}")));
         }
         else if (!facts.IsRollback && !facts.IsRepeat && answer.HasWantedVersion)
         {
@@ -180,11 +188,16 @@ internal sealed partial class KeptVerdict
             ];
         }
 
-        KeptStatus status = facts.Status!;
-        RememberedVersion? meant = status.Versions.Find(one => one.Content == facts.Content);
-        string command = next.SameRollback(ArgumentsOf(meant is null ? facts.Label : status.NameOf(meant)));
+        string command = next.SameRollback(ArgumentsOfRollback());
         return IsLog || facts.End != RolloutEnd.Failed
             ? ["To finish the rollback: " + command]
             : ["Mend the cause, then finish: " + command];
+    }
+
+    private string ArgumentsOfRollback()
+    {
+        KeptStatus status = facts.Status!;
+        RememberedVersion? meant = status.Versions.Find(one => one.Content == facts.Content);
+        return ArgumentsOf(meant is null ? facts.Label : status.NameOf(meant));
     }
 }

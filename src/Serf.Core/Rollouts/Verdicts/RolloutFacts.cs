@@ -54,6 +54,12 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
     /// <inheritdoc cref="OutageCheck.Answer"/>
     public CheckAnswer? Answer { get; init; }
 
+    /// <summary>
+    /// The servers that are in service although their last check has failed. They cannot be asked, so that is their
+    /// answer. Empty unless the question was put, and no other server could tell.
+    /// </summary>
+    public List<string> FailedInService { get; init; } = [];
+
     /// <summary>Why it has failed; null if the results of the nodes say enough.</summary>
     public string? Explanation { get; init; }
 
@@ -109,6 +115,8 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
     /// <summary>A server in service has failed its check too.</summary>
     public bool IsOutage => Answer is { HasPassed: false };
 
+    public bool HasSignOfOutage => IsOutage || FailedInService.Count > 0;
+
     /// <summary>A rollback fails where another version has failed, and also on a serving server, or on all.</summary>
     public bool LooksLikeOutage => IsRollback && End == RolloutEnd.Failed && Succeeded.Count == 0
         && Failures.Exists(static one => one is { WasSick: true, IsUntouched: false })
@@ -143,6 +151,7 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
             Stop = batches.Stop?.Reason,
             HasWayPast = batches.Stop is { HasWayPast: true },
             Answer = batches.OutageCheck.Answer,
+            FailedInService = batches.OutageCheck is { IsAsked: true, Answer: null } ? batches.FailedInService : [],
             Explanation = batches.Stop?.Explanation,
             Migration = batches.Before,
         };

@@ -25,6 +25,9 @@ internal sealed record ServerFailure(string Node, EventReport Report, EventId? E
     /// <summary>It has gone down in its batch, and was not sick before, so the version may be the cause.</summary>
     public bool HasGoneDown { get; init; }
 
+    /// <summary>It is down, and has had no batch.</summary>
+    public bool WasDownBeforeBatch { get; init; }
+
     /// <summary>No program has started there. A silent one may have got a batch whose ID the client has lost.</summary>
     public bool IsUntouched => IsRefusal(Report) || (Event is null && Report.State != RunState.Silent);
 
@@ -45,6 +48,7 @@ internal sealed record ServerFailure(string Node, EventReport Report, EventId? E
             IsOpen = isOpen,
             WasSick = server.Batch?.Before == Service.OutOfService,
             HasServed = !BatchRule.IsFree(server),
+            WasDownBeforeBatch = server is { Batch: null, IsAlive: false },
             HasGoneDown = IsLostSinceEarlierTry(server)
                 || (MayBeToBlame(server) && (!server.IsAlive || server.Report!.State == RunState.Down)),
         };

@@ -51,14 +51,15 @@ internal static class ExpectFlag
 
     /// <summary>Explains the counted nodes that have failed because they are missing, or have a wrong clock.</summary>
     /// <param name="hasFlag">The command has <c>-expect</c>.</param>
+    /// <param name="guard">What would refuse a repeat while they are down; null if only the outcome counts.</param>
     public static void ExplainMissing(
-        CliContext context, RpcClient client, EventOutcome outcome, bool hasFlag = true)
+        CliContext context, RpcClient client, EventOutcome outcome, bool hasFlag = true, Expectation? guard = null)
     {
         MissingHints.Write(
             context,
             client,
             outcome.Nodes(static one => one is NodeOutcome.Down or NodeOutcome.Unknown),
-            hasFlag ? RemedyOf(outcome.Expectation) : null);
+            hasFlag ? RemedyOf(guard ?? outcome.Expectation) : null);
         ClockHints.Write(context, client, outcome);
     }
 

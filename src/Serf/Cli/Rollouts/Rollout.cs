@@ -379,7 +379,8 @@ internal sealed class Rollout(
         {
             // To go on without a server that the version has taken down would take the next one.
             bool mayGoOn = !_options.Keeps || !Failures.Exists(static one => one.HasGoneDown);
-            ExpectFlag.ExplainMissing(context, client, Outcome, hasFlag: mayGoOn);
+            bool isGuarded = _options.Keeps && Failures.Exists(static one => one.WasDownBeforeBatch);
+            ExpectFlag.ExplainMissing(context, client, Outcome, hasFlag: mayGoOn, isGuarded ? KeptExpectation : null);
         }
 
         PrintSummary();

@@ -195,7 +195,7 @@ public sealed class AlarmRulesTests
         UserEvent record = new(1, target.AddTo(_deploy), "v1"u8.ToArray(), coalesce: false);
         _kept.Add(new(_deploy, 1, IsUnfinished: false, [new(record, "")], "", [new("web1", KeptNode.Current, "v1")]));
         Assert.Equal(
-            "If an outage is the cause, mend that first. To install it again: serf deploy -force deploy v1",
+            "If an outage is the cause, mend that first. Only if there is none, install it again: serf deploy -force deploy v1",
             Assert.Single(Report().Alarms).Remedy);
 
         _summaries["web1"].Records[0] = passed;
@@ -238,6 +238,21 @@ public sealed class AlarmRulesTests
 
         Assert.Equal(remedy, Assert.Single(Report().Alarms).Remedy);
         Assert.Equal(remedy, Assert.Single(Report().Notices).Remedy);
+    }
+
+    [Theory]
+    [InlineData(KeptNode.Current, 1, "Mend the cause, and repeat its command. To give it up: serf rollback deploy$")]
+    [InlineData(KeptNode.Differs, 1, "Mend the cause, .* Look for an outage first, .* Only if there is none, give it up: serf rollback deploy$")]
+    [InlineData(KeptNode.Differs, 0, "Look for an outage first, .* If only that version is to blame, run: serf rollback deploy v1$")]
+    public void A_rollback_that_could_take_a_second_server_is_named_only_after_a_look_for_an_outage(string other, ulong undoSerial, string remedy)
+    {
+        EventTarget target = EventTarget.Of([], []).With(new KeepMark(KeepStep.Record, 1))
+            .With(new KeptDetails { Label = "v1" }).With(new RemoteCommand(60));
+        UserEvent record = new(1, target.AddTo(_deploy), "v1"u8.ToArray(), coalesce: false);
+        List<KeptNode> nodes = [new("web1", KeptNode.Failed, ""), new("web2", other, other == KeptNode.Current ? "v1" : "v2")];
+        KeptStatus status = new(_deploy, 2, IsUnfinished: true, [new(record, "")], "", nodes) { UndoSerial = undoSerial };
+
+        Assert.Matches(remedy, Remedies.OfAttempt(status));
     }
 
     [Theory]
