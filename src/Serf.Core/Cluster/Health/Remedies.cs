@@ -86,6 +86,10 @@ internal static class Remedies
     /// <summary>For a version that has failed, and is not kept.</summary>
     public static string OfAttempt(KeptStatus status) => $"{Repeat}. {WayToGiveUp("it", status)}";
 
+    /// <summary>For such a version if the kept one passes nowhere either. A rollback alone cannot help.</summary>
+    public static string OfAttemptInOutage(KeptStatus status) =>
+        $"Mend the cause first: the kept version fails its check too. Then repeat its command, or run: {Undo(status)}";
+
     /// <summary>The version may have taken these nodes down, and a repeat would take the next.</summary>
     public static string OfLostNodes(KeptStatus status, List<string> nodes) =>
         $"Find out what has taken {NameList.Of(nodes)} down. {WayToGiveUp("the rollout", status)}";

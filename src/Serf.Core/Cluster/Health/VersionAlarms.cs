@@ -133,7 +133,12 @@ internal sealed class VersionAlarms(
 
         List<string> down = rollout.Nodes.FindAll(
             node => members.Exists(member => $"{member.Name}" == node && member.Status != MemberStatus.Alive));
-        return down.Count > 0 ? Remedies.OfLostNodes(status, down) : Remedies.OfAttempt(status);
+        if (down.Count > 0)
+        {
+            return Remedies.OfLostNodes(status, down);
+        }
+
+        return HasFailedInOutage() ? Remedies.OfAttemptInOutage(status) : Remedies.OfAttempt(status);
     }
 
     /// <param name="names">At least one of them differs, or has failed its check.</param>
@@ -161,6 +166,11 @@ internal sealed class VersionAlarms(
             && nodes.Exists(node => RecordOf(node.Name) is { State: RecordState.Failed }))
         {
             return Remedies.OfFailedRollback(status);
+        }
+
+        if (HasFailedInOutage())
+        {
+            return Remedies.OfAttemptInOutage(status);
         }
 
         KeptNode? idle = nodes.Find(node => !IsCatchingUp(node));
@@ -204,6 +214,15 @@ internal sealed class VersionAlarms(
     {
         List<string> nodes = status.Nodes.FindAll(HasFailedCheck).ConvertAll(static node => node.Name);
         return nodes.Count == 0 ? [] : [KeptNotices.OfFailedCheck(status, nodes)];
+    }
+
+    // A new version has failed, and each node with the kept one has failed its last check.
+    private bool HasFailedInOutage()
+    {
+        List<KeptNode> current = status.Nodes.FindAll(static node => node.State == KeptNode.Current);
+        return status.IsUnfinished && !Remedies.IsRollingBack(status)
+            && status.Nodes.Exists(static node => node.State == KeptNode.Failed)
+            && current.Count > 0 && current.TrueForAll(HasFailedCheck);
     }
 
     // A node that has run only the check keeps its version.

@@ -266,6 +266,23 @@ public sealed class AlarmRulesTests
         Assert.Equal(isAdvised, Assert.Single(Report().Alarms).Remedy.Contains("serf deploy -force", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_rollback_alone_is_not_advised_while_the_kept_version_passes_nowhere(bool passesOnOne)
+    {
+        Node("web1", KeptBatch(2, RecordState.Failed));
+        Node("web2", KeptBatch(1, RecordState.Failed) with { Failure = HealthWait.NotPassed });
+        Node("web3", passesOnOne ? KeptBatch(1, RecordState.Ok) : KeptBatch(1, RecordState.Failed) with { Failure = HealthWait.NotPassed });
+        KeepV1(isUnfinished: true, new("web1", KeptNode.Failed, ""), new("web2", KeptNode.Current, "v1"), new("web3", KeptNode.Current, "v1"));
+        _kept[0] = _kept[0] with { UndoSerial = 1 };
+
+        List<string> remedies = Report().Alarms.ConvertAll(static alarm => alarm.Remedy);
+
+        Assert.Equal(passesOnOne, remedies.Exists(static one => one.Contains("To give it up", StringComparison.Ordinal)));
+        Assert.Equal(!passesOnOne, remedies.Exists(static one => one.Contains("fails its check too", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public void No_alarm_advises_a_plain_repeat_of_a_way_back_that_has_failed()
     {
