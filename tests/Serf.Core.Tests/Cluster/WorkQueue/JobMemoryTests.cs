@@ -38,7 +38,7 @@ public sealed class JobMemoryTests
     public void Any_mix_keeps_no_more_than_its_open_jobs_need(int seed)
     {
         // From now on, the table has an index of its keys.
-        Assert.Null(_table.Keys.Find(_name, payload: null));
+        Assert.Null(_table.Keys.Find(KeyOf(0), payload: null));
         JobMix mix = new(seed, _table);
         for (int round = 0; round < 3; round++)
         {
@@ -63,7 +63,7 @@ public sealed class JobMemoryTests
     public void A_job_of_a_full_queue_takes_little_more_than_its_payload(
         int size, int lifetimeCount, bool hasKey, bool hasFailed, int bytesMax)
     {
-        Assert.Null(_table.Keys.Find(_name, payload: null));
+        Assert.Null(_table.Keys.Find(KeyOf(0), payload: null));
         while (_table.JobSize < _table.Room && _queue.Open.Count < Count)
         {
             ByteString name = hasKey ? KeyOf(_time) : _name;
@@ -124,7 +124,7 @@ public sealed class JobMemoryTests
     [Trait("Category", "Long")]
     public void The_keys_of_ended_jobs_take_a_fixed_amount()
     {
-        Assert.Null(_table.Keys.Find(_name, payload: null));
+        Assert.Null(_table.Keys.Find(KeyOf(0), payload: null));
         for (ulong time = 1; time <= 3 * KeyIndex.EndedCountMax; time++)
         {
             _table.End(new JobCompletion(EventId.Of(time, KeyOf(time).Span, []), JobOutcome.Ok, Node: 1, At: 1));
