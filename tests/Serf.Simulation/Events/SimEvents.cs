@@ -214,7 +214,7 @@ internal sealed class SimEvents
 
         // Only the last attempt counts.
         ExcuseTally excuses = new();
-        string? missing = Damaged(stores) ?? _stored.Missing(stores, excuses) ?? MissingEqual(stores)
+        string? missing = Damaged(stores) ?? _stored.Missing(stores, running.Count, excuses) ?? MissingEqual(stores)
             ?? Unhandled(stores, excuses);
         if (missing is null)
         {
