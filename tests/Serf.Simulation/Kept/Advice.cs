@@ -22,6 +22,10 @@ internal sealed partial record Advice(string Text, TypedCommand Command, bool Ne
     [GeneratedRegex("^Mend |After the outage")]
     private static partial Regex Repair { get; }
 
+    // It comes before all commands of its verdict.
+    [GeneratedRegex("^Mend the cause first: this looks like an outage")]
+    private static partial Regex OutageRepair { get; }
+
     [GeneratedRegex("works on the others|in spite of (a broken node|the loss of)")]
     private static partial Regex ServerCondition { get; }
 
@@ -39,7 +43,7 @@ internal sealed partial record Advice(string Text, TypedCommand Command, bool Ne
         foreach (string line in lines.Where(line => mayGoOn || !Continuation.IsMatch(line)))
         {
             // In a log, the repair before the end of a rollback has its own line.
-            bool needsRepair = Repair.IsMatch(line)
+            bool needsRepair = Repair.IsMatch(line) || lines.Exists(OutageRepair.IsMatch)
                 || (line.StartsWith("To finish", StringComparison.Ordinal) && lines.Exists(Repair.IsMatch));
             foreach (Match command in WholeCommand.Matches(line))
             {

@@ -234,7 +234,16 @@ internal sealed class OutageScenes(SimCluster cluster, RolloutClients clients, K
         (run.Duration, run.Failure) = (TimeSpan.FromSeconds(2), SimRun.ExitFailure);
         if (run.Machine.Lifetime != NodeLifetime.Ephemeral && !run.Event.Role.IsCatchUp && run.Version == run.Event)
         {
-            cluster.After(Random.Between(0.1, 1.9), () => run.Machine.Agent?.Kill(isPowerLost: true));
+            cluster.After(Random.Between(0.1, 1.9), CutPower);
+        }
+
+        // Nobody starts a machine that goes down after the outage.
+        void CutPower()
+        {
+            if (_fault is not null)
+            {
+                run.Machine.Agent?.Kill(isPowerLost: true);
+            }
         }
     }
 
