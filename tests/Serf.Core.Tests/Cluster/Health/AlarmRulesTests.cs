@@ -275,12 +275,12 @@ public sealed class AlarmRulesTests
         Node("web2", KeptBatch(1, RecordState.Failed) with { Failure = HealthWait.NotPassed });
         Node("web3", passesOnOne ? KeptBatch(1, RecordState.Ok) : KeptBatch(1, RecordState.Failed) with { Failure = HealthWait.NotPassed });
         KeepV1(isUnfinished: true, new("web1", KeptNode.Failed, ""), new("web2", KeptNode.Current, "v1"), new("web3", KeptNode.Current, "v1"));
-        _kept[0] = _kept[0] with { UndoSerial = 1 };
+        EventTarget target = EventTarget.Of([], []).With(new KeepMark(KeepStep.Attempt, 2));
+        _kept[0] = _kept[0] with { UndoSerial = 1, Attempt = new(new(2, target.AddTo(_deploy), "v2"u8.ToArray(), false), "") };
 
         List<string> remedies = Report().Alarms.ConvertAll(static alarm => alarm.Remedy);
 
-        Assert.Equal(passesOnOne, remedies.Exists(static one => one.Contains("To give it up", StringComparison.Ordinal)));
-        Assert.Equal(!passesOnOne, remedies.Exists(static one => one.Contains("fails its check too", StringComparison.Ordinal)));
+        Assert.Equal(!passesOnOne, remedies[0].StartsWith("Mend the cause first: the kept version", StringComparison.Ordinal));
     }
 
     [Fact]
