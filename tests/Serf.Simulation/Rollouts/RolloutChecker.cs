@@ -93,17 +93,22 @@ internal sealed class RolloutChecker(SimCluster cluster, ServiceLog log) : Agent
             List<List<SimRun>> byHandler = part.Rollout.Options.IsCommand
                 ? [runs]
                 : part.Handlers[machine].ConvertAll(handler => runs.FindAll(run => run.Handler == handler));
-            if (!byHandler.TrueForAll(ofHandler => HasServed(ofHandler, part.Rollout)))
+            bool hasServed = byHandler.TrueForAll(ofHandler => HasServed(ofHandler, part.Rollout));
+            if (hasServed && !byHandler.Exists(ofHandler => HasOtherVersion(ofHandler, part)))
             {
-                bool isCounted = outcome.Nodes(static one => one != NodeOutcome.Excused).Exists(machine.HasHad);
-                if (isCounted || machine.Lifetime != NodeLifetime.Ephemeral)
-                {
-                    return $"{part} succeeds, and {machine} has not been in service with that version";
-                }
+                continue;
+            }
 
+            bool isCounted = outcome.Nodes(static one => one != NodeOutcome.Excused).Exists(machine.HasHad);
+            if (!isCounted && machine.Lifetime == NodeLifetime.Ephemeral)
+            {
                 Excuses.Use(RolloutExcuses.ShortLivedNodeNotCounted);
             }
-            else if (byHandler.Exists(ofHandler => HasOtherVersion(ofHandler, part)))
+            else if (!hasServed)
+            {
+                return $"{part} succeeds, and {machine} has not been in service with that version";
+            }
+            else
             {
                 if (part.Surveyed.Any(machine.HasHad))
                 {
