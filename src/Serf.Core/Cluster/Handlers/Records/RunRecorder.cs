@@ -359,7 +359,11 @@ internal sealed class RunRecorder(
     private RecordTable.Slot? SlotOf(UserEvent userEvent, in RunOutcome outcome)
     {
         RecordTable.Slot? slot = _table.Find(RecordProbe.KeyOf(userEvent));
-        if (slot is { Run.Exists: true } && slot.Run.IsOf(userEvent))
+
+        // A finished record from before the agent's start lacks its event, which a new check needs.
+        bool needsNewRecord = slot is { Run.Event: null } && userEvent.Health is not null
+            && (outcome.IsUnchanged || outcome.IsRecheck);
+        if (slot is { Run.Exists: true } && slot.Run.IsOf(userEvent) && !needsNewRecord)
         {
             return slot.Run.State == RecordState.Unchecked ? null : slot;
         }
@@ -434,6 +438,7 @@ internal sealed class RunRecorder(
     private HealthCheck Watch(RecordTable.Slot slot)
     {
         Invariant.Holds(slot.Run.State == RecordState.Unchecked, "only an unchecked run has a check");
+        Invariant.Holds(slot.Run.Event is not null, "an unchecked run has its event");
         HealthCheck check = new(slot, host, commands, processes, _node!, observer, OnChecked);
         _checks.Add(check);
         return check;
