@@ -73,7 +73,9 @@ internal sealed class OnceChecker
     /// <returns>The reason why that must not be needed, or null.</returns>
     public string? Reset(List<VoteStore> books, Predicate<Voter> hasVanished, Predicate<Voter> isGone)
     {
-        if (!VoterMajority.WouldExist(books, isGone))
+        // Keys were taken, and no survivor knows a set, so all voters have lost their disks.
+        bool areAllGone = VoterMajority.LatestOf(books) is null && _starts.Count > 0;
+        if (!areAllGone && !VoterMajority.WouldExist(books, isGone))
         {
             return $"the voters {VoterMajority.LatestOf(books)} need a reset, although most have their disks";
         }
