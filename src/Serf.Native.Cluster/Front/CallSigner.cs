@@ -60,8 +60,11 @@ internal sealed class CallSigner
     /// the same signature for equal jobs in the same microsecond, and nodes would refuse one as a replay.
     /// </summary>
     /// <param name="trace">Empty for none.</param>
+    public OutgoingEvent SignJob(OutgoingEvent job, ByteString trace) => SignJob(job, trace, TimeSpan.Zero);
+
+    /// <inheritdoc cref="SignJob(OutgoingEvent, ByteString)"/>
     /// <param name="delay">Zero for none. It becomes part of the name, also without a key.</param>
-    public OutgoingEvent SignJob(OutgoingEvent job, ByteString trace, TimeSpan delay = default)
+    public OutgoingEvent SignJob(OutgoingEvent job, ByteString trace, TimeSpan delay)
     {
         ByteString name = delay == TimeSpan.Zero ? job.Name : EventTarget.Of([], []).WithDelay(delay).AddTo(job.Name);
         if (_key is null)
