@@ -210,7 +210,11 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, SocketWakeups wakeups, IGos
         {
             bool wasCrowded = _windowCount > BusyCount && now < _windowEnd + _window;
             _isBusy = wasCrowded && now < _crowdedAt + _pollTime;
-            _crowdedAt = wasCrowded ? now : _crowdedAt;
+            if (wasCrowded)
+            {
+                _crowdedAt = now;
+            }
+
             _windowCount = 0;
             _windowEnd = now + _window;
         }
