@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Threading;
 using Serf.Cluster;
+using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
@@ -240,6 +241,15 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
     {
         Calls.Add($"rotate-keys {request.IsForced} {string.Join(',', request.Allowed ?? [])}".TrimEnd());
         ended(Refusal, ["All have the new key"]);
+    }
+
+    /// <summary>What happens while the agent asks its members for their alarms.</summary>
+    public Action? OnSurvey { get; set; }
+
+    public void FindAlarms(Action<AlarmReport> found)
+    {
+        OnSurvey?.Invoke();
+        found(new([], []));
     }
 
     public List<HandlerState> HandlerList { get; } = [];

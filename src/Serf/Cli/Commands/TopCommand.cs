@@ -158,6 +158,9 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
             _last = new TopEvents(client, _isForScript);
         }
 
+        // The alarms come first, because the agent waits for silent members. One that is marked as failed meanwhile
+        // no longer counts as unanswered, so the list of members must show it.
+        AlarmReport? alarms = _hasAlarms ? client.Alarms() : null;
         List<RpcMember> members = client.FilterMembers(new() { Release = true }, out string? notReadyReason);
         members.Sort(static (left, right) => left.Name.CompareTo(right.Name));
         HandlerList? handlers = _hasHandlers ? client.Handlers() : null;
@@ -170,7 +173,6 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
         List<KeyValuePair<string, Tags>> stats = client.Stats();
         Tags Section(string name) => stats.Find(one => one.Key == name).Value ?? Tags.Empty;
         QueueList queues = _hasQueues ? client.Queues() : default;
-        AlarmReport? alarms = _hasAlarms ? client.Alarms() : null;
         RpcMember self = members.Find(member => member.Name.ToString() == _node);
         if (!ProgramRelease.Parse(self.Release ?? "").RaisesQueueAlarms)
         {

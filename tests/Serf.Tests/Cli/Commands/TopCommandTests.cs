@@ -9,6 +9,7 @@ using Serf.Cluster;
 using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Kept;
+using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
@@ -203,6 +204,18 @@ public sealed class TopCommandTests
         Assert.Equal("./all", state.GetProperty("handlers")[0].GetProperty("command").GetString());
         Assert.Equal(0, state.GetProperty("events_per_second").GetDouble());
         Assert.Equal(1, CliRun.Of(server, "top", "-format=xml").Status);
+    }
+
+    [Fact]
+    public void A_member_that_fails_during_the_survey_of_the_alarms_is_shown()
+    {
+        using CliServer server = new();
+        server.OnSurvey = () => server.AddMember($"db{server.MemberList.Count}", 7946, MemberStatus.Failed);
+
+        JsonElement state = JsonDocument.Parse(CliRun.Of(server, "top", "-format=json").Output).RootElement;
+
+        Assert.False(state.GetProperty("ok").GetBoolean());
+        Assert.Equal(server.MemberList.Count, state.GetProperty("members").GetProperty("failed").GetInt32());
     }
 
     [Fact]
