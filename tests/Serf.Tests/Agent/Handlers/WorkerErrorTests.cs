@@ -47,6 +47,18 @@ public sealed class WorkerErrorTests : StoredHandlerFixture, IDisposable
         Run("user,timeout:3s", "read -r line; echo sent >&2; read -r line", count: 1)[0].Summary);
 
     [Fact]
+    [Trait("Category", "Long")]
+    public void A_timeout_does_not_ask_for_the_flush_if_an_earlier_process_has_answered()
+    {
+        string script = $"read -r line; [ -e {Quote(Log)} ] || echo ok; touch {Quote(Log)}; read -r line; read -r line";
+
+        RunOutcome[] outcomes = Run("user,timeout:3s", script, count: 3);
+
+        Assert.True(outcomes[0].IsSuccess);
+        Assert.All(outcomes[1..], static outcome => Assert.Equal("not finished within 3s", outcome.Summary));
+    }
+
+    [Fact]
     public void A_program_that_does_not_exist_is_named()
     {
         Configure([], "user=./missing -password secret");
