@@ -63,6 +63,24 @@ public sealed class DelayTimeTests
         _mail.AssertPunctual(job);
     }
 
+    // After a jump of its clock, a sender must claim its own jobs. It becomes free just after its grant was lost.
+    [Fact]
+    public void A_sender_whose_clock_has_jumped_does_not_claim_a_job_that_it_has_granted()
+    {
+        const double Delay = 5;
+        _mail.Sender.Handlers.Add("one:mail=work");
+        _mail.Program = static run => run.Duration = TimeSpan.FromSeconds(run.Event.IsDelayed ? 0.001 : Delay + 0.1);
+        _mail.Form();
+        _mail.Send(_mail.Order(Target(0, _mail.Sender)));
+        _mail.Cluster.After(Delay - 0.1, () => _mail.Cluster.Cut(_mail.Sender.Slot, _mail.Worker.Slot, seconds: 0.19));
+        SentJob job = _mail.Send(Delay);
+        _mail.Run(1);
+
+        _mail.Sender.ClockError = Hour;
+
+        _mail.AssertPunctual(job, slack: 0.5);
+    }
+
     [Theory]
     [MemberData(nameof(WrongClocks))]
     public void A_restart_of_all_nodes_changes_nothing_although_one_clock_is_set(int slot, int hoursAhead)
