@@ -117,6 +117,20 @@ public sealed class AgentCheckerTests
     }
 
     [Fact]
+    public void A_reset_among_survivors_that_know_no_voters_needs_an_earlier_key()
+    {
+        Form(count: 1);
+        SimAgent survivor = Machines[0].Agent!;
+        OnceChecker checker = new(_cluster.World, () => [survivor.Host]);
+        Assert.Null(survivor.Votes!.Set);
+        Assert.NotNull(checker.Reset([survivor.Votes], static _ => true, static _ => true));
+
+        Assert.Null(checker.Begin("key", survivor.Host));
+
+        Assert.Null(checker.Reset([survivor.Votes], static _ => true, static _ => true));
+    }
+
+    [Fact]
     public void A_recovery_without_fetches_may_not_take_five_minutes()
     {
         Form(count: 2);

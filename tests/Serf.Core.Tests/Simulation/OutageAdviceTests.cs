@@ -1,0 +1,24 @@
+using Serf.Simulation.Kept;
+using Xunit;
+
+namespace Serf.Core.Tests.Simulation;
+
+/// <summary>Advice that does not help passes only if its verdict has said what to mend first.</summary>
+public sealed class OutageAdviceTests
+{
+    [Theory]
+    [InlineData("Mend the cause first: this looks like an outage, as of a database", "To go back", true)]
+    [InlineData("Mend the cause first: this looks like an outage, as of a database", "To give it up", false)]
+    [InlineData("Mend the cause, and try again", "To go back", false)]
+    [InlineData("The check fails on n1 too, which is in service: exit status 1", "To go back", false)]
+    public void Only_the_repair_of_an_outage_holds_for_the_way_back(string diagnosis, string purpose, bool needsRepair)
+    {
+        TypedCommand deploy = new(IsRollback: false, "v2");
+
+        Advice advice = Assert.Single(
+            Advice.In([diagnosis, $"{purpose}: serf rollback app v1"], "app", deploy, deploy, static _ => false));
+
+        Assert.Equal(new TypedCommand(IsRollback: true, "v1"), advice.Command);
+        Assert.Equal(needsRepair, advice.NeedsRepair);
+    }
+}
