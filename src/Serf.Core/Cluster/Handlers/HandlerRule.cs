@@ -36,9 +36,7 @@ internal sealed record HandlerRule(
     {
         int split = specification.IndexOf('=', StringComparison.Ordinal);
         string[] words = split < 0 ? [] : specification[..split].Split(',');
-        string filters =
-            string.Join(
-                ',', Array.FindAll(words, word => word != OnceWord && !HandlerOptions.IsOption(word)));
+        string filters = FiltersIn(words);
         HandlerOptions options = HandlerOptions.Parse(words);
         bool isOnce = Array.IndexOf(words, OnceWord) >= 0;
         string command = specification[(split + 1)..];
@@ -81,6 +79,10 @@ internal sealed record HandlerRule(
 
         return handlers;
     }
+
+    /// <summary>The words before a command without its options, as a comma-separated list.</summary>
+    public static string FiltersIn(string[] words) =>
+        string.Join(',', Array.FindAll(words, static word => word != OnceWord && !HandlerOptions.IsOption(word)));
 
     private static string? FindPrefetchConflict(List<HandlerRule> handlers)
     {

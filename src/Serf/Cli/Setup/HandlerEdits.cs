@@ -11,7 +11,7 @@ namespace Serf.Cli.Setup;
 
 /// <summary><c>-add-handler</c> and <c>-remove-handler</c>, which leave the other handlers alone.</summary>
 /// <param name="setting">That of scripts, or that of persistent handlers, whose flags end with <c>-worker</c>.</param>
-/// <param name="removed">Whole handlers, or the part before their <c>=</c>.</param>
+/// <param name="removed">Whole handlers, or the part before their <c>=</c>, with or without its options.</param>
 internal sealed class HandlerEdits(ListSetting setting, List<string> added, List<string> removed)
 {
     private string Word => setting == Settings.EventWorkers ? "worker" : "handler";
@@ -52,7 +52,7 @@ internal sealed class HandlerEdits(ListSetting setting, List<string> added, List
                     + $"{GoText.Quote(wider)}. To remove that handler, name its whole filter. Nothing was changed");
             }
 
-            if (!handlers.Exists(handler => IsNamed(handler, name)))
+            if (!handlers.Exists(handler => IsNamed(handler, name) || HasFilter(handler, name)))
             {
                 warnings.Write($"Warning: this node has no {Word} {GoText.Quote(name)}\n");
             }
@@ -64,7 +64,8 @@ internal sealed class HandlerEdits(ListSetting setting, List<string> added, List
         own.Add(setting, handlers);
     }
 
-    private bool IsRemoved(string handler) => removed.Exists(name => IsNamed(handler, name));
+    private bool IsRemoved(string handler) =>
+        removed.Exists(name => IsNamed(handler, name) || HasFilter(handler, name));
 
     // The agent would run this as a command, for every event.
     private static bool IsOnlyFilter(string handler) => handler.Length > 0 && !handler.Contains('=')
@@ -72,6 +73,9 @@ internal sealed class HandlerEdits(ListSetting setting, List<string> added, List
 
     private static bool IsPartlyNamed(string handler, string name) =>
         handler.Split('=', 2) is [string filters, _] && filters.Split(',').Contains(name);
+
+    private static bool HasFilter(string handler, string name) => name.Length > 0
+        && handler.Split('=', 2) is [string words, _] && HandlerRule.FiltersIn(words.Split(',')) == name;
 
     private static bool IsNamed(string handler, string name) =>
         handler == name || handler.StartsWith(name + "=", StringComparison.Ordinal);
