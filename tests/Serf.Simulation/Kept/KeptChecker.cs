@@ -77,10 +77,12 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
         ulong serial = cluster.Present.Select(subject.SerialOn).DefaultIfEmpty().Max();
         if (subject.Find(serial) is not { } kept)
         {
-            // A first rollout stays unfinished when its machines retire. What the others have run is then not kept either.
+            // A first rollout stays unfinished when its machines retire, or refuse their batch. What the others have run
+            // is then not kept either.
             List<Machine> reached = cluster.Machines.FindAll(machine => runs.LastBatchOn(machine)?.Serial > serial);
+            bool hasBegun = reached.Count > 0 || runs.BegunSerial > serial;
             Machine? changed = cluster.Present.FirstOrDefault(
-                machine => reached.Contains(machine) || (reached.Count > 0 && ShowsRun(machine.Agent!)));
+                machine => reached.Contains(machine) || (hasBegun && ShowsRun(machine.Agent!)));
             return changed is null ? null : $"{changed} has a part of {subject}, which is not kept";
         }
 

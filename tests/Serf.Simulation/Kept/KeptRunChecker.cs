@@ -40,6 +40,9 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
     // For each machine: its latest catch-ups in a row with one release, each under another agent.
     private readonly Dictionary<Machine, List<SimRun>> _restartedRuns = [];
 
+    /// <summary>The latest rollout of which an agent has seen a batch, even one that its nodes have refused; else 0.</summary>
+    public ulong BegunSerial { get; private set; }
+
     public static bool IsCatchUp(SimRun run) => run.Event.Keep is { Step: KeepStep.Record };
 
     /// <summary>An event with the kept name, but without the mark.</summary>
@@ -79,6 +82,15 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
 
     /// <summary>The check of its last batch has timed out while its agent was down, perhaps before the first try.</summary>
     public bool HasMissedCheck(Machine machine) => subject.IsDeploy && _late.Contains(machine);
+
+    public override void OnEvent(SimAgent agent, UserEvent userEvent, bool isMerging)
+    {
+        if (userEvent is { Keep: { Step: KeepStep.Batch } mark, Files: not { IsFetchOnly: true } }
+            && userEvent.Name == subject.Name && subject.Find(mark.Serial) is not null)
+        {
+            BegunSerial = Math.Max(BegunSerial, mark.Serial);
+        }
+    }
 
     public override void OnRunRecorded(SimAgent agent, HistoryEntry run)
     {
