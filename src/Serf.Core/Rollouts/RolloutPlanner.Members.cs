@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
@@ -13,6 +14,13 @@ namespace Serf.Rollouts;
 // A rollout can take hours, during which members join, come back, change their tags or are removed.
 internal sealed partial class RolloutPlanner
 {
+    /// <summary>The servers that were out of service before this version, and <see cref="FailedInService"/>.</summary>
+    public List<string> FailedBefore =>
+    [
+        .. _servers.Where(static one => one.TakesPart && (one.Batch?.Before ?? one.Service) == Service.OutOfService)
+            .ConvertAll(static one => one.Name).Union(FailedInService).Order(StringComparer.Ordinal),
+    ];
+
     private const string JoinedText = "these members have joined or begun to match since the start, and are included";
     private const string GoneText = "these members are gone for good, and are not counted";
 

@@ -90,6 +90,11 @@ internal static class Remedies
     public static string OfAttemptInOutage(KeptStatus status) =>
         $"Mend the cause first: the kept version fails its check too. Then repeat its command, or run: {Undo(status)}";
 
+    /// <summary>The kept version works nowhere. It may still work where only the new one has failed.</summary>
+    /// <param name="nodes">Its last run has failed there.</param>
+    public static string AfterFailureOfKeptVersion(List<string> nodes, string remedy) =>
+        $"{OutageFirst}: the kept version has failed on {NameList.Of(nodes)} too. {remedy}";
+
     /// <summary>The version may have taken these nodes down, and a repeat would take the next.</summary>
     public static string OfLostNodes(KeptStatus status, List<string> nodes) =>
         $"Find out what has taken {NameList.Of(nodes)} down. {WayToGiveUp("the rollout", status)}";

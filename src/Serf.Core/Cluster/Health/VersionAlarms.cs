@@ -135,10 +135,10 @@ internal sealed class VersionAlarms(
             node => members.Exists(member => $"{member.Name}" == node && member.Status != MemberStatus.Alive));
         if (down.Count > 0)
         {
-            return Remedies.OfLostNodes(status, down);
+            return WithCaution(Remedies.OfLostNodes(status, down));
         }
 
-        return HasFailedInOutage() ? Remedies.OfAttemptInOutage(status) : Remedies.OfAttempt(status);
+        return HasFailedInOutage() ? Remedies.OfAttemptInOutage(status) : WithCaution(Remedies.OfAttempt(status));
     }
 
     /// <param name="names">At least one of them differs, or has failed its check.</param>
@@ -179,7 +179,7 @@ internal sealed class VersionAlarms(
             return Remedies.OfFailedStart(status, idle);
         }
 
-        return idle is null ? Remedies.Wait : Remedies.OfNode(status, idle);
+        return idle is null ? Remedies.Wait : WithCaution(Remedies.OfNode(status, idle));
     }
 
     private static bool Differs(KeptNode node) => node.State is not (KeptNode.Current or KeptNode.Down);
@@ -225,6 +225,20 @@ internal sealed class VersionAlarms(
             && current.Count > 0 && current.TrueForAll(HasFailedCheck);
     }
 
+    // The way back may not help if the kept version has failed on some node, and works on none.
+    private string WithCaution(string remedy)
+    {
+        if (!status.IsUnfinished || Remedies.IsRollingBack(status)
+            || status.Nodes.Exists(node => node.State == KeptNode.Current && !HasFailedCheck(node)))
+        {
+            return remedy;
+        }
+
+        List<string> failed = status.Nodes.FindAll(node => HasFailedCheck(node) || IsFailingKeptVersion(node))
+            .ConvertAll(static node => node.Name);
+        return failed.Count == 0 ? remedy : Remedies.AfterFailureOfKeptVersion(failed, remedy);
+    }
+
     // A node that has run only the check keeps its version.
     private bool HasFailedCheck(KeptNode node)
     {
@@ -242,8 +256,14 @@ internal sealed class VersionAlarms(
         return record.Failure.StartsWith(HealthWait.NotPassed, StringComparison.Ordinal);
     }
 
-    private bool HasFailedKeptVersion(KeptNode node) => RecordOf(node.Name) is { State: RecordState.Failed } record
-        && HasKeptLabel(record.Label)
+    private bool HasFailedKeptVersion(KeptNode node) =>
+        RecordOf(node.Name) is { State: RecordState.Failed } record && HasKeptContent(record);
+
+    // During a retry, only the tag still shows the failure.
+    private bool IsFailingKeptVersion(KeptNode node) =>
+        node.State == KeptNode.Failed && RecordOf(node.Name) is { } record && HasKeptContent(record);
+
+    private bool HasKeptContent(RecordSummary record) => HasKeptLabel(record.Label)
         && record.Mark.Content == ContentHash.Of(status.Record!.Files, status.Record.Payload);
 
     private bool HasRecentBatch(string node)

@@ -140,8 +140,19 @@ internal sealed partial class KeptVerdict
         return [facts.End == RolloutEnd.Failed ? Repeat : "To try again, repeat the command"];
 
         List<string> WayBack(string reason) => !rollsBack && facts.Status?.Versions is [{ } kept, ..]
-            ? [$"{reason}To go back: {next.Rollback(ArgumentsOf(kept.Label))}"]
+            ? [.. CautionBeforeWayBack(), $"{reason}To go back: {next.Rollback(ArgumentsOf(kept.Label))}"]
             : [];
+    }
+
+    // No server is left to ask, and the trouble is older than this version, so the kept one may fail too.
+    private List<string> CautionBeforeWayBack()
+    {
+        if (facts.HasSoundServer || facts.HasSignOfOutage || facts.FailedBefore.Count == 0)
+        {
+            return [];
+        }
+
+        return [$"{Remedies.OutageFirst}: {NameList.Of(facts.FailedBefore)} had failed before {facts.Label} too"];
     }
 
     private static string MigrationAdvice(EventReport? report)

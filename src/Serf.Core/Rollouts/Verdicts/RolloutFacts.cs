@@ -60,6 +60,12 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
     /// </summary>
     public List<string> FailedInService { get; init; } = [];
 
+    /// <summary>Such servers, whether the question was put or not.</summary>
+    public List<string> WithFailedCheck { get; init; } = [];
+
+    /// <inheritdoc cref="RolloutPlanner.FailedBefore"/>
+    public List<string> FailedBefore { get; init; } = [];
+
     /// <summary>Why it has failed; null if the results of the nodes say enough.</summary>
     public string? Explanation { get; init; }
 
@@ -122,6 +128,9 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
         && Failures.Exists(static one => one is { WasSick: true, IsUntouched: false })
         && (Failures.Exists(static one => one.HasServed) || (SoundCount == 0 && Failures.Count > 1));
 
+    /// <summary>Some server has a version and has not failed since, or could still pass this one.</summary>
+    public bool HasSoundServer => SoundCount > WithFailedCheck.Count || Status?.Nodes.Exists(IsSound) == true;
+
     /// <param name="end">Holds unless a record was sent.</param>
     /// <param name="batches">Null if it has not come to them.</param>
     public static RolloutFacts Of(RolloutEnd end, KeptPlanner kept, RolloutPlanner? batches)
@@ -152,6 +161,8 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
             HasWayPast = batches.Stop is { HasWayPast: true },
             Answer = batches.OutageCheck.Answer,
             FailedInService = batches.OutageCheck is { IsAsked: true, Answer: null } ? batches.FailedInService : [],
+            WithFailedCheck = batches.FailedInService,
+            FailedBefore = batches.FailedBefore,
             Explanation = batches.Stop?.Explanation,
             Migration = batches.Before,
         };
@@ -161,4 +172,7 @@ internal sealed record RolloutFacts(RolloutEnd End, UserEvent Version, KeptStatu
 
     /// <returns>Null for none.</returns>
     public ServerFailure? FailureOn(string node) => Failures.Find(one => one.Node == node);
+
+    private bool IsSound(KeptNode node) => node.State is KeptNode.Current or KeptNode.Differs
+        && !WithFailedCheck.Contains(node.Name) && FailureOn(node.Name) is not { IsUntouched: false };
 }

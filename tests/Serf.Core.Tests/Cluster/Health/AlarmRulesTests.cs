@@ -275,12 +275,47 @@ public sealed class AlarmRulesTests
         Node("web2", KeptBatch(1, RecordState.Failed) with { Failure = HealthWait.NotPassed });
         Node("web3", passesOnOne ? KeptBatch(1, RecordState.Ok) : KeptBatch(1, RecordState.Failed) with { Failure = HealthWait.NotPassed });
         KeepV1(isUnfinished: true, new("web1", KeptNode.Failed, ""), new("web2", KeptNode.Current, "v1"), new("web3", KeptNode.Current, "v1"));
-        EventTarget target = EventTarget.Of([], []).With(new KeepMark(KeepStep.Attempt, 2));
-        _kept[0] = _kept[0] with { UndoSerial = 1, Attempt = new(new(2, target.AddTo(_deploy), "v2"u8.ToArray(), false), "") };
+        AttemptV2();
 
         List<string> remedies = Report().Alarms.ConvertAll(static alarm => alarm.Remedy);
 
         Assert.Equal(!passesOnOne, remedies[0].StartsWith("Mend the cause first: the kept version", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(1, "failed", true)]
+    [InlineData(1, "retrying", true)]
+    [InlineData(2, "failed", false)]
+    [InlineData(1, "serving", false)]
+    public void The_way_back_has_a_caution_if_the_kept_version_has_failed_and_works_nowhere(ulong version, string state, bool hasCaution)
+    {
+        Node("web1", KeptBatch(2, RecordState.Failed));
+        Node("web2", KeptBatch(version, state == "retrying" ? RecordState.Running : RecordState.Failed));
+        Node("web3", KeptBatch(state == "serving" ? 1UL : 2, state == "serving" ? RecordState.Ok : RecordState.Failed));
+        KeptNode third = state == "serving" ? new("web3", KeptNode.Current, "v1") : new("web3", KeptNode.Failed, "");
+        KeepV1(isUnfinished: true, new("web1", KeptNode.Failed, ""), new("web2", KeptNode.Failed, ""), third);
+        AttemptV2();
+
+        string remedy = Report().Alarms.Find(static alarm => alarm.Nodes.Contains("web1"))!.Remedy;
+
+        string caution = hasCaution ? "If an outage is the cause, mend that first: the kept version has failed on web2 too. " : "";
+        Assert.Equal(caution + "Repeat its command, or run: serf rollback deploy", remedy);
+    }
+
+    [Fact]
+    public void So_has_the_way_back_after_the_loss_of_a_node()
+    {
+        Node("web1");
+        Node("web2", KeptBatch(1, RecordState.Failed) with { Failure = HealthWait.NotPassed });
+        _members[0] = _members[0] with { Status = MemberStatus.Failed };
+        _summaries["web2"].FailedRollouts.Add(Refused(2) with { IsKept = true });
+        KeepV1(isUnfinished: true, new("web1", KeptNode.Down, ""), new("web2", KeptNode.Current, "v1"));
+        AttemptV2();
+
+        Assert.StartsWith(
+            "If an outage is the cause, mend that first: the kept version has failed on web2 too. Find out what has taken web1 down",
+            Report().Alarms.Find(static alarm => alarm.Nodes.Contains("web1"))!.Remedy,
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -510,6 +545,12 @@ public sealed class AlarmRulesTests
     {
         UserEvent record = new(1, EventTarget.Of([], []).With(new KeepMark(KeepStep.Record, 1)).AddTo(_deploy), "v1"u8.ToArray(), false);
         _kept.Add(new(_deploy, isUnfinished ? 2UL : 1, isUnfinished, [new(record, "")], "", [.. nodes]));
+    }
+
+    private void AttemptV2()
+    {
+        EventTarget target = EventTarget.Of([], []).With(new KeepMark(KeepStep.Attempt, 2));
+        _kept[0] = _kept[0] with { UndoSerial = 1, Attempt = new(new(2, target.AddTo(_deploy), "v2"u8.ToArray(), false), "") };
     }
 
     private void Node(string name, params RecordSummary[] records)
