@@ -10,8 +10,11 @@ namespace Serf.Simulation.Kept;
 /// <param name="NeedsRepair">The text says what to mend first.</param>
 internal sealed partial record Advice(string Text, TypedCommand Command, bool NeedsRepair)
 {
-    /// <summary>The text says to mend an outage before this forced deploy.</summary>
+    /// <summary>The text says to mend any outage before this whole command.</summary>
     public bool NamesOutage { get; init; }
+
+    /// <summary>It is the remedy of an alarm, and not a line of the verdict.</summary>
+    public bool IsOfAlarm { get; init; }
 
     [GeneratedRegex(@"serf (deploy|rollback)( [-=\w]+)+")]
     private static partial Regex WholeCommand { get; }
@@ -51,7 +54,7 @@ internal sealed partial record Advice(string Text, TypedCommand Command, bool Ne
                 TypedCommand typed = TypedCommand.Parse(command.Value, name);
                 yield return new(line, typed, needsRepair && !givesUp)
                 {
-                    NamesOutage = typed.IsForced && lines.Exists(static one => one.StartsWith(Remedies.OutageFirst, StringComparison.Ordinal)),
+                    NamesOutage = lines.Exists(static one => one.StartsWith(Remedies.OutageFirst, StringComparison.Ordinal)),
                 };
             }
 

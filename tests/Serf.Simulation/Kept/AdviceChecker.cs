@@ -12,7 +12,8 @@ namespace Serf.Simulation.Kept;
 /// <summary>
 /// After a failed deploy or rollback, runs a command that the verdict or an alarm names, and mends nothing. It must
 /// restore a server, move one to its version, or end the alarm, unless the text says what to mend first, or it meets a
-/// failure that no run has shown before. It never takes a further server for a version that has passed nowhere.
+/// failure that no run has shown before, or for an alarm, that no live node remembers. It never takes a further server
+/// for a version that has passed nowhere.
 /// </summary>
 internal sealed class AdviceChecker(SimCluster cluster, ServiceLog log, KeptWorkload app)
 {
@@ -56,9 +57,14 @@ internal sealed class AdviceChecker(SimCluster cluster, ServiceLog log, KeptWork
     private List<Advice> Read(SimAgent agent)
     {
         KeptClient client = app.LastClient;
-        List<List<string>> texts = [client.VerdictLines(), .. AlarmsOn(agent).Select(static one => new List<string> { one.Remedy })];
-        texts.ForEach(lines => agent.Note($"advice: reads {string.Join(" / ", lines)}"));
-        return [.. texts.SelectMany(lines => Advice.In(lines, $"{Name}", (client.Undoes ?? client).Command, client.Command, WentDown))];
+        List<Advice> ofVerdict = In(client.VerdictLines());
+        return [.. ofVerdict, .. AlarmsOn(agent).SelectMany(alarm => In([alarm.Remedy])).Select(static one => one with { IsOfAlarm = true })];
+
+        List<Advice> In(List<string> lines)
+        {
+            agent.Note($"advice: reads {string.Join(" / ", lines)}");
+            return [.. Advice.In(lines, $"{Name}", (client.Undoes ?? client).Command, client.Command, WentDown)];
+        }
 
         bool WentDown(string name) => cluster.Machines.Exists(
             machine => machine.HasHad(name) && ServiceLog.LastRunOf(machine, Name)?.Agent != machine.Agent);
@@ -68,6 +74,7 @@ internal sealed class AdviceChecker(SimCluster cluster, ServiceLog log, KeptWork
     {
         Instant begunAt = cluster.World.Now;
         List<SimRun> served = Serving();
+        List<SimVersion> remembered = RememberedFailures();
         bool hadAlarm = AlarmsOn(agent).Count > 0;
         bool wasUnfinished = IsUnfinished(agent);
         KeptClient failed = app.LastClient;
@@ -100,7 +107,8 @@ internal sealed class AdviceChecker(SimCluster cluster, ServiceLog log, KeptWork
         else
         {
             bool meetsNewFailure = cluster.Machines.SelectMany(static machine => machine.Runs)
-                .Any(run => run.Event.Name == Name && run.StartedAt >= begunAt && !run.Event.Role.IsCatchUp && IsFirstFailure(run));
+                .Where(run => run.Event.Name == Name && run.StartedAt >= begunAt && !run.Event.Role.IsCatchUp && run.Failure is not null)
+                .Any(run => IsFirstFailure(run) || (advice.IsOfAlarm && !remembered.Contains(SimVersion.Of(run.Event))));
             Scenarios.Require(meetsNewFailure ? null : $"'{advice.Text}' does not help, and names nothing to mend");
             cluster.See("advice: meets a new failure");
         }
@@ -113,6 +121,16 @@ internal sealed class AdviceChecker(SimCluster cluster, ServiceLog log, KeptWork
             one => SimVersion.Of(one.Event) == version && one.StartedAt >= log.PassedAt(version) && one.StartedAt < begunAt);
         return takenCount >= app.Subject.Find(run.Event.Keep!.Serial)!.Rollout.Options.BatchSize.Number;
     }
+
+    /// <returns>
+    /// The versions whose failure an alarm can know. It follows from the summaries of the live nodes, and each of them
+    /// has a record only of its last run (<c>docs/protocol/rollouts.md#records</c>).
+    /// </returns>
+    private List<SimVersion> RememberedFailures() =>
+    [
+        .. cluster.Agents.Select(agent => agent.Machine.Runs.FindLast(run => run.Event.Name == Name && !run.IsAlive))
+            .Where(static run => run?.Failure is not null).Select(static run => SimVersion.Of(run!.Event)),
+    ];
 
     /// <returns>The run that has installed what each serving server has.</returns>
     private List<SimRun> Serving() =>
