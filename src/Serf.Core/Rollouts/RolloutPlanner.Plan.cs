@@ -151,7 +151,7 @@ internal sealed partial class RolloutPlanner
             Warn($"unless they are back for their batch, these members will not {what}", down.ConvertAll(NameOf));
         }
 
-        if (Rest.FindAll(static one => one.Rank is ServerRank.Unhealthy or ServerRank.UnhealthyEntry) is { } first
+        if (Rest.FindAll(static one => GoesFirst(one) && one.Rank != ServerRank.Installing) is { } first
             && first.Count < Rest.Count)
         {
             Warn("these members go first, because their last run has not succeeded", NamesOf(first));
@@ -328,6 +328,12 @@ internal sealed partial class RolloutPlanner
         if (server.InstallsOther && !_options.IsRollback)
         {
             return ServerRank.Installing;
+        }
+
+        // It may serve all the same, as after a failed check that has left its tag. A batch elsewhere may cost nothing.
+        if (server.IsUnhealthy && _options.Keeps && BatchRule.CostsServer(server.Service))
+        {
+            return GoesAlone(server.Member) ? ServerRank.FailedInServiceEntry : ServerRank.FailedInService;
         }
 
         if (server.IsUnhealthy)

@@ -45,6 +45,8 @@ internal enum ServerRank : byte
     Installing,
     Unhealthy,
     UnhealthyEntry,
+    FailedInService,
+    FailedInServiceEntry,
     OnTrial,
     Healthy,
     HealthyEntry,
