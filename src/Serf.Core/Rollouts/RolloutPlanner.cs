@@ -265,6 +265,11 @@ internal sealed partial class RolloutPlanner
         // A command excludes the members that are down at its signing, which a transfer may have delayed.
         yield return Do(Review(updates: !_options.IsQuery));
         yield return Do(RunBefore());
+        yield return Do(RunBatches());
+    }
+
+    private IEnumerable<RolloutStep> RunBatches()
+    {
         while (_rule.Decide(_now).Action != NextAction.Finish)
         {
             yield return Do(RunNextBatch());
@@ -272,10 +277,20 @@ internal sealed partial class RolloutPlanner
 
         // A node that was slow or down in its batch may have finished since.
         List<string> open = Outcome.Nodes(static one => one is NodeOutcome.Unfinished or NodeOutcome.Down);
-        if (open.Count > 0)
+        if (open.Count == 0)
         {
-            yield return Do(ReadLateResults(open.ConvertAll(_servers.Of), waits: false));
-            yield return Do(Survey());
+            yield break;
+        }
+
+        yield return Do(ReadLateResults(open.ConvertAll(_servers.Of), waits: false));
+        yield return Do(Survey());
+
+        // The verdict rests on this survey, so it must not count a server that has lost the version by now.
+        ReopenChanged();
+        if (Rest.Count > 0)
+        {
+            yield return Do(Review(updates: !_rule.HasTooManyFailures));
+            yield return Do(RunBatches());
         }
     }
 

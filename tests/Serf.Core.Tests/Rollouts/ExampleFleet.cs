@@ -179,6 +179,11 @@ internal sealed class ExampleFleet
             Output.Add("wait for late results");
         }
 
+        if (read.Purpose == ReadPurpose.LateResults)
+        {
+            Nodes.ForEach(static node => node.ChangeTraits("late"));
+        }
+
         if (read.TimeLimit is { } limit && _reports[read.Id].Values.Any(static one => one.State == RunState.Waiting))
         {
             Sleep(limit);
