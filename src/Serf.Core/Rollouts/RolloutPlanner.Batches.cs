@@ -36,6 +36,13 @@ internal sealed partial class RolloutPlanner
                 yield break;
             case NextAction.AwaitOlderCommand or NextAction.AwaitOlderCommandBriefly:
                 yield return Do(AwaitOlderCommand(isBrief: decision.Action == NextAction.AwaitOlderCommandBriefly));
+
+                // Others have had the last batch, so the next round begins with their pause.
+                if (_servers.All.Exists(one => one.Batch is { } sent && sent.Id == Batches[^1]))
+                {
+                    yield break;
+                }
+
                 break;
             case NextAction.Send or NextAction.AskServer or NextAction.AwaitOthers:
                 yield return Do(Pause());
