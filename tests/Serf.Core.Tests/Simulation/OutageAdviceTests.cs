@@ -21,4 +21,17 @@ public sealed class OutageAdviceTests
         Assert.Equal(new TypedCommand(IsRollback: true, "v1"), advice.Command);
         Assert.Equal(needsRepair, advice.NeedsRepair);
     }
+
+    [Theory]
+    [InlineData("If an outage is the cause, mend that first: n0 had failed before v2 too", true)]
+    [InlineData("app v2 has failed on n0. n1 may be broken.", false)]
+    public void A_caution_holds_for_the_way_back_only_in_an_outage(string line, bool namesOutage)
+    {
+        TypedCommand deploy = new(IsRollback: false, "v2");
+
+        Advice advice = Assert.Single(
+            Advice.In([line, "To go back: serf rollback app v1"], "app", deploy, deploy, static _ => false));
+
+        Assert.Equal((namesOutage, false), (advice.NamesOutage, advice.NeedsRepair));
+    }
 }
