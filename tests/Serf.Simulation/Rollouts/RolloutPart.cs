@@ -70,7 +70,7 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
     /// <summary>For a rollback: the machines that were out of service, or had failed, before their batch.</summary>
     public HashSet<Machine> Sick { get; } = [];
 
-    /// <summary>Those of them whose last run had failed before the client asked them, and sent their batch.</summary>
+    /// <summary>Those of them whose last run had failed before the client asked them, and sent their last batch.</summary>
     public HashSet<Machine> HadFailed { get; } = [];
 
     /// <summary>For a deploy: the machines that have shown neither a version nor a failure of an earlier name.</summary>
@@ -136,6 +136,9 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
             }
         }
 
+        // One that is back in service refuses its batch, and gets "one more batch, as to a serving server"
+        // (docs/protocol/rollouts.md#the-premise-of-a-batch). So only its last batch tells.
+        HadFailed.RemoveWhere(IsInBatch);
         HadFailed.UnionWith(Sick.Where(machine => batch.Exists(one => NameOf(one) == machine.Name)
             && Surveyed.Contains(machine.Name) && machine.Runs.FindLast(rollout.Concerns) is { Failure: SimRun.ExitFailure } last
             && last.SeenAt < SurveyedAt));
