@@ -27,7 +27,8 @@ internal static class KeptNotice
             { WaitsFor.Length: > 0 } =>
                 $"The job stays in its queue until it has run. It waits for {job.WaitsFor}. To drop it: {cancel}",
             { Phase: not JobPhase.Failed } => $"The job stays in its queue until it has run. To drop it: {cancel}",
-            _ when verdict == OutcomeVerdict.JobWithoutResult && pause.Length > 0 => $"This node is paused {pause}",
+            _ when verdict is OutcomeVerdict.JobWithoutResult or OutcomeVerdict.JobQueued && pause.Length > 0 =>
+                $"This node is paused {pause}",
             null when reliesOnOtherStores && verdict is OutcomeVerdict.NoHandler or OutcomeVerdict.NoRun =>
                 "Nodes with an event store may keep the event for their event_store_age, and it runs if a node gets "
                 + $"a one: handler for it. To drop it, on one of them: {cancel}",
