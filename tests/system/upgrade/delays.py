@@ -115,7 +115,11 @@ class Scenario:
 
 
 def queue_on(node: Node) -> dict:
-    queues = json.loads(node.run("queue", "-format=json"))["queues"]
+    # Release 1.18 does not record that members have retired. Its last node waits for them, and so exits with 1.
+    result = node.attempt("queue", "-format=json")
+    if result.returncode != 0 and '"not_ready"' not in result.stdout:
+        raise Failure(f"{node} does not list its queues: {result}")
+    queues = json.loads(result.stdout)["queues"]
     return next((queue for queue in queues if queue["name"] == "mail"), {})
 
 
