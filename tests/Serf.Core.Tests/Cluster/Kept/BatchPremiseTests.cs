@@ -22,6 +22,7 @@ public sealed class BatchPremiseTests
     private readonly Machine _entry;
     private readonly Machine _server;
     private bool _isDeploy;
+    private bool _isForced;
     private ulong _serial;
 
     public BatchPremiseTests()
@@ -70,6 +71,32 @@ public sealed class BatchPremiseTests
         Assert.Equal("good", _server.Agent!.KeptTagOf(_name));
     }
 
+    // The second handler begins the version before when the first is past the batch, so the record shows that success.
+    [Theory]
+    [InlineData("good", null)]
+    [InlineData("next", null)]
+    [InlineData("good", "later")]
+    public void A_handler_that_lags_does_not_refuse_what_another_has_run(string before, string? after)
+    {
+        _isForced = true;
+        Send("slow", hasPremise: false);
+        _cluster.Run(5);
+        Send(before, hasPremise: false);
+        _cluster.Run(5);
+        Send("next", hasPremise: true);
+        _cluster.Run(5);
+        if (after is not null)
+        {
+            Send(after, hasPremise: false);
+        }
+
+        _cluster.Run(60);
+
+        Assert.False(_programs.HasRefused);
+        Assert.Equal(before == "next" ? 4 : 2, RunsOf("next"));
+        Assert.Equal(after ?? "next", _server.Agent!.KeptTagOf(_name));
+    }
+
     [Fact]
     public void A_server_that_has_the_version_has_nothing_to_refuse()
     {
@@ -111,7 +138,13 @@ public sealed class BatchPremiseTests
     private void Send(string version, bool hasPremise, bool isRollback = false, Action<EventId>? sent = null)
     {
         SimAgent agent = _entry.Agent!;
-        KeptDetails details = new() { Label = _isDeploy ? version : "", FirstSerial = 1, IsRollback = isRollback };
+        KeptDetails details = new()
+        {
+            Label = _isDeploy ? version : "",
+            FirstSerial = 1,
+            IsRollback = isRollback,
+            IsForced = _isForced,
+        };
         EventTarget target = EventTarget.Of([], []).With(new KeepMark(KeepStep.Attempt, ++_serial)).With(details);
         target = _isDeploy ? target.With(new RemoteCommand(60)) : target;
         byte[] payload = ByteText.ToBytes(version);
@@ -136,7 +169,8 @@ public sealed class BatchPremiseTests
 
         public override void OnRunStarted(SimRun run)
         {
-            run.Duration = TimeSpan.FromSeconds(3);
+            bool lags = ByteText.FromBytes(run.Event.Payload) == "slow" && run.Handler == "second";
+            run.Duration = TimeSpan.FromSeconds(lags ? 30 : 3);
             run.Failure = ByteText.FromBytes(run.Event.Payload) == "bad" ? SimRun.ExitFailure : null;
         }
 
