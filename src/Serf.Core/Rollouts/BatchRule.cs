@@ -361,11 +361,14 @@ internal sealed class BatchRule(RolloutOptions options, ServerTable servers, Out
         }
 
         // A batch of all servers is meant to take them all.
-        if (!server.InstallsOther || Size >= servers.Where(static one => one.TakesPart).Count)
+        if (!server.InstallsOther || Size >= servers.Where(NeedsPlace).Count)
         {
             return false;
         }
 
         return options.IsRollback ? now < server.BusySince + Patience : !TakesPlace(server, canSpare, now);
+
+        // A deploy also gives places to servers that get no batch, such as those that -node leaves out.
+        bool NeedsPlace(ServerProgress one) => one.TakesPart || (one.InstallsOther && !options.IsRollback);
     }
 }
