@@ -70,6 +70,36 @@ public sealed class CatchUpCheckerTests
         AssertFound("more servers are out of service than the batch allows", second);
     }
 
+    [Theory]
+    [InlineData("n0", false)]
+    [InlineData("n0,n1", true)]
+    public void A_trial_goes_on_without_a_slow_server_only_if_one_of_its_own_serves(string nodes, bool goesOn)
+    {
+        SimRun slow = BeginSlowTrial();
+
+        Await(Deploy(_subject, version: 3, nodes: nodes, change: static one => one with { FailureCountMax = new(1) }));
+
+        Assert.Equal(goesOn, _cluster.Machines[0].Runs[^1].StartedAt < slow.StartedAt + slow.Duration);
+    }
+
+    [Theory]
+    [InlineData("n0,n1", 0)]
+    [InlineData("n0", 1)]
+    public void A_trial_that_cannot_spare_a_server_or_takes_its_last_one_is_found(string nodes, int failureCountMax)
+    {
+        _ = BeginSlowTrial();
+        _ = Deploy(_subject, version: 3, nodes: nodes, change: one => one with { FailureCountMax = new(failureCountMax) });
+        _cluster.Run(1);
+        SentRollout typed = _subject.Releases[^1].Rollout;
+        EventTarget both = typed.Options.Target.WithNodes([ByteString.FromText("n0"), ByteString.FromText("n1")]);
+        RolloutOptions done = typed.Options with { Target = both, FailureCountMax = new(1) };
+
+        _clients.Begin(_cluster.Machines[0].Agent!, typed, done, static _ => { });
+
+        SimFailureException found = Assert.Throws<SimFailureException>(() => _cluster.RunUntil(_clients.Unfinished));
+        Assert.Contains("more servers are out of service", found.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_server_is_found_until_it_has_made_up_for_a_tolerated_failure()
     {
@@ -242,6 +272,15 @@ public sealed class CatchUpCheckerTests
 
     private KeptChecker CheckerOf(KeptSubject subject) => new(_cluster, subject, new KeptRunChecker(_cluster, subject));
 
+    private SimRun BeginSlowTrial()
+    {
+        Await(Deploy(_subject, version: 1));
+        _runs.Slowest = _cluster.Machines[2];
+        _ = Deploy(_subject, version: 2, nodes: "n2");
+        _cluster.Run(3);
+        return _runs.Slowest.Runs[^1];
+    }
+
     private void Await(KeptClient client) =>
         _cluster.RunUntil(() => client.IsBusy ? "the deploy has not ended" : null, seconds: 240);
 
@@ -251,9 +290,11 @@ public sealed class CatchUpCheckerTests
     // A version that was deployed before is a rollback, unless the test says otherwise.
     private KeptClient Deploy(
         KeptSubject subject, byte version, int batchSize = 1, Func<RolloutOptions, RolloutOptions>? change = null,
-        SentFiles? files = null, bool? isRollback = null)
+        SentFiles? files = null, bool? isRollback = null, string nodes = "")
     {
-        EventTarget selected = EventTarget.Of([], [KeptRelease.Tag]);
+        string[] names = nodes.Split(',', StringSplitOptions.RemoveEmptyEntries);
+        EventTarget selected =
+            EventTarget.Of([.. names.Select(static name => ByteString.FromText(name))], [KeptRelease.Tag]);
         EventTarget command = subject.IsDeploy ? selected.With(new RemoteCommand(60)) : selected;
         string label = KeptRelease.LabelOf(version);
         byte[] payload = subject.IsDeploy ? [version] : ByteString.FromText(label).Span.ToArray();
@@ -290,7 +331,12 @@ public sealed class CatchUpCheckerTests
 
         public Machine? Failing { get; set; }
 
-        public override void OnRunStarted(SimRun run) =>
-            (run.Duration, run.Failure) = (Duration, run.Machine == Failing ? SimRun.ExitFailure : null);
+        public Machine? Slowest { get; set; }
+
+        public override void OnRunStarted(SimRun run)
+        {
+            run.Duration = run.Machine == Slowest ? 8 * Duration : Duration;
+            run.Failure = run.Machine == Failing ? SimRun.ExitFailure : null;
+        }
     }
 }

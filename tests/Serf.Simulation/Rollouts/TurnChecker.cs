@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Primitives;
+using Serf.Rollouts;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Reports;
 
@@ -19,6 +20,9 @@ internal sealed class TurnChecker(SimCluster cluster, RolloutChecker rollouts, S
     // Under faults, the directory of a command takes this long after the turn.
     private static readonly TimeSpan _startDelayMax = TimeSpan.FromSeconds(10);
 
+    // For each run, the installations that its deploy was allowed to go on without.
+    private readonly Dictionary<SimRun, List<SimRun>> _spared = [];
+
     /// <summary>No excuse applies.</summary>
     public bool IsStrict { get; set; }
 
@@ -33,9 +37,11 @@ internal sealed class TurnChecker(SimCluster cluster, RolloutChecker rollouts, S
             one => one != run && (run.IsCommand ? one.IsCommand : one.Event.Name == run.Event.Name));
         List<SimRun> open = others.FindAll(IsOpen);
         cluster.See("turns: server leaves a version to catch up", run.Event.Role.IsCatchUp);
+        _spared[run] = SparedBy(run, open);
         if (!open.Exists(one => one.Machine == run.Machine))
         {
-            Examine([.. open, run]);
+            List<SimRun> all = [.. open, run];
+            Examine([.. all.Except(all.SelectMany(one => _spared[one]))]);
         }
 
         if (!others.Exists(one => one.Machine == run.Machine))
@@ -47,6 +53,27 @@ internal sealed class TurnChecker(SimCluster cluster, RolloutChecker rollouts, S
     // Whoever has got its turn last has counted all the others.
     private static bool Fit(List<SimRun> outages) => outages.Count == 0 || outages.DistinctBy(static run => run.Machine).Count()
         <= outages.Max(static run => NodeCount.Parse(run.Event.Details!.Batch)!.Value.Number);
+
+    // "If -expect or -failures can spare them, they count for at most 15 s, but the deploy leaves one of its own
+    // servers serving" (docs/protocol/turns.md#rules).
+    private List<SimRun> SparedBy(SimRun run, List<SimRun> open)
+    {
+        if (rollouts.PartOf(run) is not { Rollout.Options.IsRollback: false } part)
+        {
+            return [];
+        }
+
+        RolloutOptions options = part.Rollout.Options;
+        List<SimRun> slow = open.FindAll(one => rollouts.PartOf(one) != part
+            && run.StartedAt >= Instant.Max(one.StartedAt, part.BegunAt) + BatchRule.Patience);
+        int spareCount = part.OutageCountMax - options.BatchSize.Number;
+        bool canSpare = slow.DistinctBy(static one => one.Machine).Count() <= spareCount;
+        return canSpare && cluster.Present.Any(Serves) ? slow : [];
+
+        bool Serves(Machine machine) => log.Serves(machine, run.Event.Name)
+            && !open.Exists(one => one.Machine == machine)
+            && options.Target.Selects(ByteString.FromText(machine.Name), machine.Tags);
+    }
 
     private bool IsOpen(SimRun run)
     {
