@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Primitives;
@@ -20,6 +21,10 @@ internal sealed class DelayChecker : AgentObserver
     public static readonly TimeSpan RecoveryTime = TimeSpan.FromSeconds(35);
 
     private static readonly TimeSpan _lateMax = TimeSpan.FromSeconds(1);
+
+    // The waits for members that may be gone for good: docs/jobs.md#when-a-job-runs-twice and docs/jobs.md#delays.
+    private static readonly TimeSpan _workerWait = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan _clockWait = TimeSpan.FromMinutes(10);
 
     // A sender knows the members' clocks only to within a round trip, and faults hold up packets in both directions.
     private static readonly TimeSpan _faultyRoundTrip = SimNetwork.DelayMax * 2;
@@ -89,7 +94,7 @@ internal sealed class DelayChecker : AgentObserver
         See(JobCoveragePoint.DelayedJobSentByWrongClock, _cluster.Machines[job.Sender.Slot].ClockError != 0);
         Instant dueAt = job.AcceptedAt + job.Delay;
         TimeSpan limit = _lateMax + LinkTime + ClockSpread + (WasHealthySince(job.SentAt) ? default : _faultyRoundTrip);
-        _cluster.World.ScheduleAt(dueAt + limit, () => ExamineStart(job, dueAt));
+        _cluster.World.ScheduleAt(dueAt + limit, () => ExamineStart(job, dueAt, limit));
     }
 
     private void OnRefused(SimJob job, EventRejection rejection)
@@ -114,22 +119,54 @@ internal sealed class DelayChecker : AgentObserver
     }
 
     // JobChecker holds that the jobs which are due in bad times run when those are over.
-    private void ExamineStart(SimJob job, Instant dueAt)
+    private void ExamineStart(SimJob job, Instant dueAt, TimeSpan limit)
     {
         if (!WasHealthySince(dueAt) || !_jobs.MustSurvive(job))
         {
             return;
         }
 
+        Instant waitEnd = EndOfWaitForAbsent(job);
         if (job.Turns.Count > 0)
         {
             See(JobCoveragePoint.DelayedJobOnTime);
             See(JobCoveragePoint.DelayedJobOnTimeAfterFaults, !WasHealthySince(job.SentAt));
         }
+        else if (dueAt < waitEnd)
+        {
+            _cluster.World.ScheduleAt(waitEnd + limit, () => ExamineStart(job, waitEnd, limit));
+        }
         else if (_cluster.Agents.FirstOrDefault(agent => WasFreeSince(agent, dueAt)) is { } worker)
         {
             worker.Host.Require($"it is free, and {job} has not begun {(Now - dueAt).TotalSeconds:F3}s after its time");
         }
+    }
+
+    // See docs/protocol/queue.md#waiting-for-absent-members. The job's time is then the end of the wait.
+    private Instant EndOfWaitForAbsent(SimJob job)
+    {
+        List<Machine> absent = _cluster.Machines.FindAll(static one => one is { LifeCount: > 0, Agent: null });
+        List<JobLife> agents = [.. _record.Agents];
+        Instant calmAt = _troubledAt + JobLinks.Interval;
+        if (absent.Count == 0 || agents.Count == 0 || job.SentAt > calmAt)
+        {
+            return Instant.LongAgo;
+        }
+
+        // The survivors cannot tell the dead from the larger side of a partition.
+        if (absent.Count(WasKilled) >= agents.Count)
+        {
+            return calmAt + _workerWait;
+        }
+
+        // A node that has been there all along tells the restarted ones that they miss nothing.
+        bool hasWitness = _cluster.Agents.Any(static agent => agent.Machine is { IsFounder: true, LifeCount: 1 }
+            && agent.Host.Serf.LocalMember.Release.IsKnown);
+        Instant lastStart = agents.Select(static agent => agent.StartedAt).Aggregate(Instant.Max);
+        return hasWitness ? Instant.LongAgo : lastStart + _workerWait;
+
+        bool WasKilled(Machine machine) => _record.Lives.LastOrDefault(life => life.Slot == machine.Slot)
+            is { IsKilled: true };
     }
 
     private bool WasHealthySince(Instant since) => _troubledAt + RecoveryTime <= since;
@@ -162,8 +199,12 @@ internal sealed class DelayChecker : AgentObserver
     {
         int rightCount = _cluster.Agents.Count(static agent => agent.Machine.ClockError == 0);
         int memberCount = _cluster.Machines.Count(static one => one is { LifeCount: > 0, IsDismissed: false });
-        return rightCount < 3 && rightCount * 2 < memberCount;
+        return (rightCount < 3 && rightCount * 2 < memberCount) || (memberCount == 2 && HasRestartedAlone());
     }
+
+    // One of two nodes has started while the other was gone, so it has read no clock but its own.
+    private bool HasRestartedAlone() => _record.Agents.ToList() is [{ } lone] && Now < lone.StartedAt + _clockWait
+        && _record.Lives.All(life => life == lone || life.EndedAt <= lone.StartedAt);
 
     private void See(JobCoveragePoint sight, bool isSeen = true)
     {
