@@ -26,6 +26,9 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
     // For each agent: the serial that all other agents have had on their disks since its start.
     private readonly Dictionary<SimAgent, ulong> _floors = [];
 
+    // The agents that had a table at their start, and so began by comparing it.
+    private readonly HashSet<SimAgent> _comparing = [];
+
     // The highest serial that each machine has begun, or has skipped as unchanged.
     private readonly Dictionary<Machine, ulong> _reached = [];
     private readonly Dictionary<SimAgent, string> _tags = [];
@@ -106,6 +109,10 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         List<SimAgent> others = [.. cluster.Agents.Where(one => one != agent)];
         others.ForEach(other => _floors[other] = Math.Min(_floors[other], subject.SerialOn(agent.Machine)));
         _floors[agent] = others.Count == 0 ? 0 : others.Min(other => subject.SerialOn(other.Machine));
+        if (KeptSubject.HasTable(agent.Machine))
+        {
+            _comparing.Add(agent);
+        }
     }
 
     public override void OnRunStarted(SimRun run)
@@ -286,8 +293,7 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
             return "whose rollout has not succeeded";
         }
 
-        // A node goes on with what it knows if it reaches no member for a minute, but no fault here lasts that long.
-        if (release.Serial < _floors[run.Agent])
+        if (release.Serial < FloorOf(run))
         {
             return "although all members had a later one";
         }
@@ -303,6 +309,20 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         }
 
         return ExamineTurn(run) ?? (IsCatchUp(run) ? ExamineOrder(run) : null);
+    }
+
+    // The serial that all members have had, as far as the node must know it before this run.
+    private ulong FloorOf(SimRun run)
+    {
+        // A user has just sent the batch through this node. Across a partition, only the clocks order it. A handler
+        // still waits for the comparison that follows a start, but a command starts now or never.
+        if (run.Event.IsOwn && !IsCatchUp(run) && (subject.IsDeploy || !_comparing.Contains(run.Agent)))
+        {
+            return Math.Min(_floors[run.Agent], subject.SerialOn(run.Machine));
+        }
+
+        // A node goes on with what it knows if it reaches no member for a minute, but no fault here lasts that long.
+        return _floors[run.Agent];
     }
 
     // All members have had the earlier name since this agent's start, and the node has neither tried nor refused it.

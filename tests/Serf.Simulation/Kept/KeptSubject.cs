@@ -33,6 +33,8 @@ internal sealed class KeptSubject(string name, bool isDeploy)
     /// <summary>What <c>serf kept</c> gets from an agent.</summary>
     public static List<KeptStatus> StatusesOn(SimAgent agent) => agent.Host.Serf.KeptStatusesOf(agent.Members());
 
+    public static bool HasTable(Machine machine) => !TableFileOf(machine).IsMissing;
+
     /// <returns>The serial of the last deletion by a user that has reached the agent; 0 for none.</returns>
     public ulong DeletionOn(SimAgent agent) =>
         Deletions.Find(serial => serial == agent.Host.Serf.Kept.Table.Find(Name)?.Deletion?.Keep!.Serial);
@@ -67,7 +69,7 @@ internal sealed class KeptSubject(string name, bool isDeploy)
     public KeptEntry? EntryOn(Machine machine)
     {
         KeptTable table = new();
-        table.Load(new StateFile(machine.StateFiles, KeptTable.FileName, KeptTable.Format).Read().Body);
+        table.Load(TableFileOf(machine).Body);
         return table.Find(Name);
     }
 
@@ -84,4 +86,7 @@ internal sealed class KeptSubject(string name, bool isDeploy)
     public KeptStatus? StatusOn(SimAgent agent) => StatusesOn(agent).Find(one => one.Name == Name);
 
     public override string ToString() => name;
+
+    private static FileContent TableFileOf(Machine machine) =>
+        new StateFile(machine.StateFiles, KeptTable.FileName, KeptTable.Format).Read();
 }
