@@ -2,8 +2,10 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Rollouts;
+using Serf.Rpc.Protocol;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;
 using Serf.Simulation.Kept;
@@ -37,6 +39,8 @@ public sealed class CatchUpCheckerTests
         _cluster.Form(3);
         _cluster.Run(3);
     }
+
+    private RolloutPart LastPart => _cluster.Observers.OfType<RolloutChecker>().Single().Parts[^1];
 
     [Theory]
     [InlineData(1, false)]
@@ -165,6 +169,61 @@ public sealed class CatchUpCheckerTests
         KeptClient rollback = Deploy(_subject, version: 1, change: static options => options with { Skip = ["n2"] });
 
         AssertFound("does not reach n2", rollback);
+    }
+
+    [Fact]
+    public void A_rollback_may_stop_at_a_server_that_has_refused_one_batch_and_is_slow_in_the_next()
+    {
+        Await(Deploy(_subject, version: 1));
+        Await(Deploy(_subject, version: 2));
+        _ = Deploy(_subject, version: 3, nodes: "n1");
+        _cluster.Run(1);
+        (_clients.IsOutage, _cluster.Machines[1].CopySeconds) = (true, ExpiringCopySeconds);
+        TimeSpan timeout = 2 * SlowRuns.Duration;
+
+        KeptClient rollback = Deploy(_subject, version: 1, change: options => options with { BatchTimeout = timeout });
+        Await(rollback);
+
+        Assert.True(LastPart.HasSaid("an older rollout's command on n1"));
+        Assert.True(rollback.HasFailed);
+        Assert.Equal(["v1", "v3", "v2"], _cluster.Agents.Select(_subject.TagOf));
+    }
+
+    [Fact]
+    public void A_rollback_that_misses_a_healthy_server_after_two_refusals_in_time_is_found()
+    {
+        Await(Deploy(_subject, version: 1));
+        Await(Deploy(_subject, version: 2));
+        _ = Deploy(_subject, version: 3, nodes: "n1");
+        _cluster.Run(1);
+        (_clients.IsOutage, _cluster.Machines[1].CopySeconds) = (true, ExpiringCopySeconds);
+
+        KeptClient rollback = Deploy(_subject, version: 1, change: static options => options with { Skip = ["n2"] });
+
+        AssertFound("does not reach n2", rollback);
+        Assert.True(LastPart.HasSaid("an older rollout's command on n1"));
+    }
+
+    [Fact]
+    public void A_server_that_is_back_in_service_for_its_second_batch_no_longer_counts_as_failed()
+    {
+        Machine sick = _cluster.Machines[1];
+        Await(Deploy(_subject, version: 1));
+        (_clients.IsOutage, _runs.Failing) = (true, sick);
+        Await(Deploy(_subject, version: 2));
+        List<RpcMember> batch = LastPart.Members.FindAll(one => MemberSelection.NameOf(one) == sick.Name);
+        RolloutPart part = new(LastPart.Rollout, number: 100, _cluster.Machines[0], _clients.Log) { Sick = { sick } };
+        EventOutcome outcome = new(part.Rollout.Options.Expectation);
+        part.BeginSurvey(_cluster.World.Now);
+        part.Surveyed.Add(sick.Name);
+        part.RecordBatch(batch, outcome);
+        Assert.Contains(sick, part.HadFailed);
+        _runs.Failing = null;
+        Await(Deploy(_subject, version: 3));
+
+        part.RecordBatch(batch, outcome);
+
+        Assert.Empty(part.HadFailed);
     }
 
     [Fact]

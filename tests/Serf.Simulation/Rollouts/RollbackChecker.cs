@@ -21,8 +21,11 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
     // A result reaches the client in this time, even if a packet is lost.
     private static readonly TimeSpan _reportTime = TimeSpan.FromSeconds(2);
 
-    // When a machine has failed or refused a step of a rollout.
-    private readonly Dictionary<(Machine, ulong Serial), Instant> _unable = [];
+    // Those that have failed or refused a batch of a rollout.
+    private readonly HashSet<(Machine, ulong Serial)> _unable = [];
+
+    // When that was, for each batch.
+    private readonly Dictionary<(Machine, EventId Batch), Instant> _refusedAt = [];
 
     // Those that have had a later rollout, or on which the process could not be started.
     private readonly HashSet<(Machine, ulong Serial)> _stopping = [];
@@ -55,7 +58,8 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
             }
             else
             {
-                _unable[(agent.Machine, batch.Keep.Serial)] = agent.Now;
+                _unable.Add((agent.Machine, batch.Keep.Serial));
+                _refusedAt[(agent.Machine, batch.Id)] = agent.Now;
             }
         }
     }
@@ -127,7 +131,7 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
     private bool IsHealthy(Machine machine, RolloutPart part) =>
         RolloutChecker.Counts(machine, part) && !part.Sick.Contains(machine) && machine.DiskFullUntil < part.BegunAt
         && (part.Rollout.Options.IsCommand || part.Handlers[machine].Count > 0)
-        && !_unable.ContainsKey((machine, SerialOf(part))) && !Reach.WasBroken(part.Entry, machine, part.BegunAt)
+        && !_unable.Contains((machine, SerialOf(part))) && !Reach.WasBroken(part.Entry, machine, part.BegunAt)
         && !CannotFetch(machine, part);
 
     // A server that "cannot fetch" is untouched (docs/protocol/rollouts.md#who-goes-next).
@@ -165,7 +169,8 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
     // "A node that has not finished when its batch times out keeps its place" (docs/protocol/rollouts.md#batches).
     private bool HasRefusedInTime(Machine machine, RolloutPart part, EventOutcome heard)
     {
-        if (!_unable.TryGetValue((machine, SerialOf(part)), out Instant refusedAt))
+        // After a refusal for an older command or for the premise, it gets another batch, which it may yet run.
+        if (!_refusedAt.TryGetValue((machine, part.LastBatchOf(machine)), out Instant refusedAt))
         {
             return false;
         }

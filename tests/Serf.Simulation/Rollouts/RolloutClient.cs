@@ -179,6 +179,7 @@ internal sealed class RolloutClient : IRolloutReporter
                 Send(send.Target, send.Members, id =>
                 {
                     send.Id = id;
+                    _part.RecordBatchId(send.Members, id);
                     Advance();
                 });
                 break;

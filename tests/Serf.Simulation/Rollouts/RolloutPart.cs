@@ -16,6 +16,7 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
 {
     private readonly HashSet<string> _sent = [];
     private readonly HashSet<string> _downSinceBatch = [];
+    private readonly List<(string Node, EventId Id)> _batches = [];
 
     public SentRollout Rollout => rollout;
 
@@ -92,6 +93,9 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
 
     public bool HasSentTo(Machine machine) => _sent.Any(machine.HasHad);
 
+    /// <returns>The default if the client's agent has accepted no batch for it.</returns>
+    public EventId LastBatchOf(Machine machine) => _batches.FindLast(one => machine.HasHad(one.Node)).Id;
+
     /// <summary>The client has seen it down after the last batch, and has neither heard of a run there nor taken it.</summary>
     public bool HasLostBeforeBatch(Machine machine) => MembersAtBatch is not null && _downSinceBatch.Any(machine.HasHad)
         && !machine.Runs.Exists(
@@ -154,6 +158,9 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
 
         bool IsInBatch(Machine machine) => batch.Exists(one => machine.HasHad(NameOf(one)));
     }
+
+    public void RecordBatchId(List<RpcMember> batch, EventId id) =>
+        _batches.AddRange(batch.Select(one => (NameOf(one), id)));
 
     public override string ToString() => $"client {number} of {rollout}";
 
