@@ -16,6 +16,8 @@ namespace Serf.Simulation.Kept;
 internal sealed class OutageScenes(SimCluster cluster, RolloutClients clients, KeptWorkload app, KeptWorkload config)
     : AgentObserver
 {
+    private const int CheckTimeoutSeconds = 40;
+
     private readonly AdviceChecker _advice = new(cluster, clients.Log, app);
     private Action<SimRun>? _fault;
 
@@ -209,7 +211,7 @@ internal sealed class OutageScenes(SimCluster cluster, RolloutClients clients, K
         BatchSize = new(batchSize),
         FailureCountMax = null,
         Pause = TimeSpan.Zero,
-        Health = new("check", NodeReturn.None, TimeSpan.FromSeconds(40)),
+        Health = new("check", NodeReturn.None, TimeSpan.FromSeconds(CheckTimeoutSeconds)),
     };
 
     private static RolloutOptions Spare(RolloutOptions options) => options with { Expectation = new(1, IsShare: false) };
@@ -294,5 +296,10 @@ internal sealed class OutageScenes(SimCluster cluster, RolloutClients clients, K
         cluster.RunUntil(name.Unfinished, seconds: 240, step: 1);
     }
 
-    private void AwaitClients() => cluster.RunUntil(() => app.UnfinishedClient() ?? config.UnfinishedClient(), seconds: 240);
+    // The timeout of the check holds for each batch. A deploy may fail in one, and its rollback in one for each server.
+    private void AwaitClients()
+    {
+        int checkSeconds = (cluster.Present.Count() + 1) * CheckTimeoutSeconds;
+        cluster.RunUntil(() => app.UnfinishedClient() ?? config.UnfinishedClient(), seconds: Math.Max(240, checkSeconds + 30));
+    }
 }
