@@ -99,6 +99,9 @@ class Suite:
     def _messages(self, tests: list[Test], log: TextIO) -> Iterator[dict]:
         selection = [word for test in tests for word in ("-id", test.id)]
         runner = self._runner(tests[0].project)
+        if tests[0].project == "Serf.Blackbox.Tests":
+            # Each has its own agents. One after the other, the tests of some classes would take ten minutes.
+            runner += ["-parallelMode", "all"]
         isolation = ["sh", ROOT / "build/isolated.sh", "sh", HERE / "isolate.sh"]
         process = subprocess.Popen([*isolation, *runner, "-reporter", "json", *selection], cwd=self._checkout,
                                    env=self._environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
