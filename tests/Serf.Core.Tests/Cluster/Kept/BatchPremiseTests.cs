@@ -23,6 +23,7 @@ public sealed class BatchPremiseTests
     private readonly Machine _server;
     private bool _isDeploy;
     private bool _isForced;
+    private int _nodeCount = 1;
     private ulong _serial;
 
     public BatchPremiseTests()
@@ -108,13 +109,41 @@ public sealed class BatchPremiseTests
         Assert.False(_programs.HasRefused);
     }
 
-    // A rollback goes on when it hears of the full disk. Any other rollout counts that as a failure.
+    // A rollback goes on when it hears of the full disk. Any other rollout of one batch has nobody to go on with.
     [Theory]
     [InlineData(true, true, 0)]
     [InlineData(true, false, 2)]
     [InlineData(false, true, 2)]
     public void A_server_that_has_reported_a_full_disk_refuses_the_batch_of_a_rollback(
         bool isRollback, bool isAsked, int runCount)
+    {
+        SendToFullDisk(isRollback, isAsked);
+
+        Assert.Equal(runCount, RunsOf("next"));
+    }
+
+    // With -failures, the next server may be out of service by the time that this one has room again.
+    [Theory]
+    [InlineData(true, 0, "good")]
+    [InlineData(false, 2, "next")]
+    public void A_server_that_has_reported_a_full_disk_leaves_one_of_several_batches_to_the_record(
+        bool isAsked, int runCount, string tag)
+    {
+        _nodeCount = 2;
+        SendToFullDisk(isRollback: false, isAsked);
+
+        Assert.Equal(runCount, RunsOf("next"));
+        Assert.Equal(isAsked, _programs.HasRefused);
+        Assert.Equal(tag, _server.Agent!.KeptTagOf(_name));
+
+        Publish(TargetOf(KeepStep.Record, "next", isRollback: false), ByteText.ToBytes("next"));
+        _cluster.Run(60);
+
+        Assert.Equal(2, RunsOf("next"));
+        Assert.Equal("next", _server.Agent!.KeptTagOf(_name));
+    }
+
+    private void SendToFullDisk(bool isRollback, bool isAsked)
     {
         Send("good", hasPremise: false);
         _cluster.Run(30);
@@ -128,16 +157,13 @@ public sealed class BatchPremiseTests
             }
         }));
         _cluster.Run(90);
-
-        Assert.Equal(runCount, RunsOf("next"));
     }
 
     private int RunsOf(string version) =>
         _server.Runs.FindAll(run => ByteText.FromBytes(run.Event.Payload) == version).Count;
 
-    private void Send(string version, bool hasPremise, bool isRollback = false, Action<EventId>? sent = null)
+    private EventTarget TargetOf(KeepStep step, string version, bool isRollback)
     {
-        SimAgent agent = _entry.Agent!;
         KeptDetails details = new()
         {
             Label = _isDeploy ? version : "",
@@ -145,14 +171,26 @@ public sealed class BatchPremiseTests
             IsRollback = isRollback,
             IsForced = _isForced,
         };
-        EventTarget target = EventTarget.Of([], []).With(new KeepMark(KeepStep.Attempt, ++_serial)).With(details);
-        target = _isDeploy ? target.With(new RemoteCommand(60)) : target;
-        byte[] payload = ByteText.ToBytes(version);
-        ByteString attempt =
-            new KeptSubject("site", _isDeploy).WireNameOf(target, payload, agent.WallTime, SimSigner.Key);
-        agent.Send(attempt, payload, coalesce: false, static (_, error) => Assert.Null(error));
+        EventTarget target = EventTarget.Of([], []).With(new KeepMark(step, _serial)).With(details);
+        return _isDeploy ? target.With(new RemoteCommand(60)) : target;
+    }
 
-        BatchPlan plan = new(1, Health: null) { Premise = BatchPlan.BitsOf([hasPremise]) };
+    private void Publish(EventTarget step, byte[] payload)
+    {
+        SimAgent agent = _entry.Agent!;
+        ByteString name = new KeptSubject("site", _isDeploy).WireNameOf(step, payload, agent.WallTime, SimSigner.Key);
+        agent.Send(name, payload, coalesce: false, static (_, error) => Assert.Null(error));
+    }
+
+    private void Send(string version, bool hasPremise, bool isRollback = false, Action<EventId>? sent = null)
+    {
+        SimAgent agent = _entry.Agent!;
+        _serial++;
+        EventTarget target = TargetOf(KeepStep.Attempt, version, isRollback);
+        byte[] payload = ByteText.ToBytes(version);
+        Publish(target, payload);
+
+        BatchPlan plan = new(_nodeCount, Health: null) { Premise = BatchPlan.BitsOf([hasPremise]) };
         target = target.With(new KeepMark(KeepStep.Batch, _serial))
             .ForBatch([ByteString.FromText(_server.Name)], new(0, _serial), plan);
         SentRollout rollout = new(new RolloutOptions(_name, target, payload, new(1)));
