@@ -194,8 +194,10 @@ internal sealed class DelayChecker : AgentObserver
             !agent.IsAvailable || agent.Host.Serf.Swim.AliveCount != count || agent.Machine.DiskFullUntil >= Now;
     }
 
-    // A node cannot tell dead members from a cut. Until they are removed, it needs three right clocks, or half of all.
-    private bool LacksClocks()
+    /// <summary>
+    /// A node cannot tell dead members from a cut. Until they are removed, it needs three right clocks, or half of all.
+    /// </summary>
+    public bool LacksClocks()
     {
         int rightCount = _cluster.Agents.Count(static agent => agent.Machine.ClockError == 0);
         int memberCount = _cluster.Machines.Count(static one => one is { LifeCount: > 0, IsDismissed: false });

@@ -107,6 +107,11 @@ internal sealed class JobWorkload : Workload
             .Select(job => $"{agent} still delays {Record.Find(job.Event)}"))
         .FirstOrDefault();
 
+    /// <returns>Null, or an agent that tells its operator that a delayed job waits for the clocks of members.</returns>
+    public SimAgent? FindWaitingForClocks() => Cluster.Agents.FirstOrDefault(static agent => agent.Host.Serf.Jobs
+        .WithWaits(agent.Host.Serf.Jobs.ListDelayed(_name, countMax: 1), agent.Now)
+        .Exists(static job => job.WaitsFor.StartsWith("the clocks of", StringComparison.Ordinal)));
+
     public override string? Unfinished() => Cluster.Agents
         .Where(static agent => agent.Host.Serf.JobTables != default)
         .Select(static agent => $"{agent} keeps {agent.Host.Serf.JobTables}").FirstOrDefault()

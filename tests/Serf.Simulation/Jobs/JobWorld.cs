@@ -21,6 +21,9 @@ internal sealed class JobWorld
     private static readonly TimeSpan _settling = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan _calmMax = TimeSpan.FromMinutes(10);
 
+    // All drawn delays are over by then, so the waits that end by themselves get no help.
+    private static readonly TimeSpan _operatorWait = TimeSpan.FromMinutes(5);
+
     private readonly SimWorld _world;
     private readonly SimRandom _random;
     private readonly SimCluster _cluster;
@@ -247,10 +250,16 @@ internal sealed class JobWorld
         AddWorkers();
         Array.ForEach(_settings, static settings => settings.IsHandlerRemoved = false);
         Instant end = _world.Now + _calmMax;
+        Instant operatorAt = _world.Now + _operatorWait;
         for (_traffic.NoteWork(); !_traffic.HasRested;)
         {
             _world.RunUntil(_world.Now + _second);
             Reconnect();
+            if (operatorAt < _world.Now)
+            {
+                RemoveDeadForClocks();
+            }
+
             if (Unfinished() is { } work)
             {
                 _traffic.NoteWork();
@@ -273,6 +282,23 @@ internal sealed class JobWorld
         if (isSplit && Options.OriginalCount < _machines.Length && _random.Below(20) == 0 && Draw() is { } drawn)
         {
             Join(drawn);
+        }
+    }
+
+    // Too few right clocks remain, and the operator does what docs/jobs.md#delays says. The agent must ask for that.
+    private void RemoveDeadForClocks()
+    {
+        if (!_jobs.DelayChecker.LacksClocks() || _jobs.FindWaitingForClocks() is not { } agent)
+        {
+            return;
+        }
+
+        foreach (Machine dead in _machines.Where(
+            static one => one is { LifeCount: > 0, Agent: null, IsDismissed: false }))
+        {
+            agent.Note($"removes {dead}");
+            (dead.HasLeft, dead.IsDismissed) = (true, true);
+            agent.Host.ForceLeave(ByteString.FromText(dead.Name), prune: false);
         }
     }
 

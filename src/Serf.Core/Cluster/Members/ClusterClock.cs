@@ -114,6 +114,9 @@ internal sealed class ClusterClock(NodeContext node, IMemberView members, Absent
         return now < _unconfirmedUntil && _lowers.Count == 0 && (_hasMembers || AwaitsCluster(now));
     }
 
+    /// <summary>The known clocks disagree, and only the missing ones can tell which of them are right.</summary>
+    public bool IsDisputed(Instant now) => IsKnown(now) && HasUpperBound && LatestTime(now) is null;
+
     /// <returns>A time that has passed for certain, in milliseconds since 1970.</returns>
     public long EarliestTime(Instant now) => (LowerLead(now) + TicksOf(now)) / TimeSpan.TicksPerMillisecond;
 

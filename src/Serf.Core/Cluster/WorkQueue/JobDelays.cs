@@ -93,7 +93,8 @@ internal sealed class JobDelays(NodeContext node, JobTable table, Action<Job, In
         Report(isLate: isOverdue && LacksClocks(Clock, now), now);
     }
 
-    private static bool LacksClocks(ClusterClock clock, Instant now) => !clock.IsKnown(now) || clock.IsUnconfirmed(now);
+    private static bool LacksClocks(ClusterClock clock, Instant now) =>
+        !clock.IsKnown(now) || clock.IsUnconfirmed(now) || clock.IsDisputed(now);
 
     private double MillisecondsLeft(Job job, long time, Instant now)
     {
