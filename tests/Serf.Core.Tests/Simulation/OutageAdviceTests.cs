@@ -1,3 +1,5 @@
+using System.Collections.Generic;
+using System.Linq;
 using Serf.Simulation.Kept;
 using Xunit;
 
@@ -33,5 +35,22 @@ public sealed class OutageAdviceTests
             Advice.In([line, "To go back: serf rollback app v1"], "app", deploy, deploy, static _ => false));
 
         Assert.Equal((namesOutage, false), (advice.NamesOutage, advice.NeedsRepair));
+    }
+
+    [Theory]
+    [InlineData("To install it again: serf deploy -force app v2", false, true)]
+    [InlineData("To install it again: serf deploy -force app v2", true, false)]
+    [InlineData("To try again, repeat the command", true, false)]
+    [InlineData("To go back: serf rollback app v1", true, true)]
+    public void The_way_on_is_not_followed_if_the_version_has_taken_down_a_server(
+        string line, bool wentDown, bool isFollowed)
+    {
+        TypedCommand deploy = new(IsRollback: false, "v2");
+        const string Condition = "Go on only if v2 has not taken down n0, n1; see 'serf top'";
+
+        IEnumerable<Advice> advice =
+            Advice.In([Condition, line], "app", deploy, deploy, node => wentDown && node == "n1");
+
+        Assert.Equal(isFollowed, advice.Any());
     }
 }

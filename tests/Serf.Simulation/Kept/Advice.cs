@@ -32,7 +32,7 @@ internal sealed partial record Advice(string Text, TypedCommand Command, bool Ne
     [GeneratedRegex("works on the others|in spite of (a broken node|the loss of)")]
     private static partial Regex ServerCondition { get; }
 
-    [GeneratedRegex("^To (finish|try again)")]
+    [GeneratedRegex("^To (finish|try again|install it again)")]
     private static partial Regex Continuation { get; }
 
     /// <param name="lines">Of one verdict, or the remedy of one alarm.</param>
