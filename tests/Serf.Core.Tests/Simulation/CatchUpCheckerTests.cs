@@ -160,6 +160,23 @@ public sealed class CatchUpCheckerTests
     }
 
     [Fact]
+    public void A_rollback_may_stop_if_a_refusal_comes_after_the_timeout_and_before_the_end_of_the_last_survey()
+    {
+        Await(Deploy(_subject, version: 1));
+        Await(Deploy(_subject, version: 2));
+        (_clients.IsOutage, _cluster.Machines[0].CopySeconds) = (true, ExpiringCopySeconds);
+        TimeSpan timeout = TimeSpan.FromSeconds(ExpiringCopySeconds - 0.5);
+
+        // The last survey waits for this server.
+        _cluster.After(ExpiringCopySeconds - 1, () => _cluster.Machines[2].Agent!.Kill(isPowerLost: true));
+        KeptClient rollback = Deploy(_subject, version: 1, change: options => options with { BatchTimeout = timeout });
+        Await(rollback);
+
+        Assert.True(rollback.HasFailed);
+        Assert.Equal("v2", _subject.TagOf(_cluster.Machines[1].Agent!));
+    }
+
+    [Fact]
     public void A_rollback_that_misses_a_healthy_server_after_a_refusal_in_time_is_found()
     {
         Await(Deploy(_subject, version: 1));

@@ -170,12 +170,15 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
     private bool HasRefusedInTime(Machine machine, RolloutPart part, EventOutcome heard)
     {
         // After a refusal for an older command or for the premise, it gets another batch, which it may yet run.
-        if (!_refusedAt.TryGetValue((machine, part.LastBatchOf(machine)), out Instant refusedAt))
+        (EventId batch, Instant sentAt) = part.LastBatchOf(machine);
+        if (!_refusedAt.TryGetValue((machine, batch), out Instant refusedAt))
         {
             return false;
         }
 
-        return refusedAt + _reportTime <= cluster.World.Now
+        // The client decides at the timeout, and may end seconds later, after its last survey.
+        Instant decidedAt = Instant.Min(cluster.World.Now, sentAt + part.Rollout.Options.BatchTimeout);
+        return refusedAt + _reportTime <= decidedAt
             || heard.Reports.Any(report => machine.HasHad(report.Key) && report.Value.IsFinal);
     }
 }

@@ -16,7 +16,7 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
 {
     private readonly HashSet<string> _sent = [];
     private readonly HashSet<string> _downSinceBatch = [];
-    private readonly List<(string Node, EventId Id)> _batches = [];
+    private readonly List<(string Node, EventId Id, Instant SentAt)> _batches = [];
 
     public SentRollout Rollout => rollout;
 
@@ -94,7 +94,11 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
     public bool HasSentTo(Machine machine) => _sent.Any(machine.HasHad);
 
     /// <returns>The default if the client's agent has accepted no batch for it.</returns>
-    public EventId LastBatchOf(Machine machine) => _batches.FindLast(one => machine.HasHad(one.Node)).Id;
+    public (EventId Id, Instant SentAt) LastBatchOf(Machine machine)
+    {
+        (_, EventId id, Instant sentAt) = _batches.FindLast(one => machine.HasHad(one.Node));
+        return (id, sentAt);
+    }
 
     /// <summary>The client has seen it down after the last batch, and has neither heard of a run there nor taken it.</summary>
     public bool HasLostBeforeBatch(Machine machine) => MembersAtBatch is not null && _downSinceBatch.Any(machine.HasHad)
@@ -160,7 +164,7 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
     }
 
     public void RecordBatchId(List<RpcMember> batch, EventId id) =>
-        _batches.AddRange(batch.Select(one => (NameOf(one), id)));
+        _batches.AddRange(batch.Select(one => (NameOf(one), id, entry.Cluster.World.Now)));
 
     public override string ToString() => $"client {number} of {rollout}";
 
