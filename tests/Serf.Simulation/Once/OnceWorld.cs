@@ -27,6 +27,7 @@ internal sealed class OnceWorld
     private readonly SimWorld _world;
     private readonly SimRandom _random;
     private readonly OnceChecker _checker;
+    private readonly BlockedChanges _blocked;
     private readonly List<Machine> _members = [];
     private readonly int _of;
     private readonly bool _reapsSoon;
@@ -46,6 +47,7 @@ internal sealed class OnceWorld
         _checker = new OnceChecker(_world, () => _cluster.Machines
             .Where(static machine => machine is { Store: not null, Agent: not null, Votes.IsFull: false })
             .Select(static machine => machine.Agent!.Host));
+        _blocked = new BlockedChanges(_cluster);
         int voterCount = 3 + _random.Below(5);
         _of = _random.Happens(0.25) ? voterCount : 0;
         _reapsSoon = _random.Happens(0.3);
@@ -213,6 +215,7 @@ internal sealed class OnceWorld
     {
         Calm();
         EnsureMajority();
+        _blocked.Mend(Voters);
         double pause = _random.Between(0.1, 3);
         foreach (Machine old in Voters)
         {
@@ -336,6 +339,7 @@ internal sealed class OnceWorld
     {
         _cluster.Run(15);
         EnsureMajority();
+        _blocked.Mend(Voters);
         Machine[] voters = _random.Shuffled([.. Voters]);
         Machine[] agreed = [.. voters.Where(machine => machine.Set?.Has(ByteString.FromText(machine.Name)) == true)];
         if (agreed.Length != Math.Min(Eligible.Count, Limits.VoterCountMax)

@@ -56,6 +56,15 @@ internal sealed class MissingVoters(
         return names;
     }
 
+    /// <returns>Clauses, each after a semicolon, that say why these voters have not voted.</returns>
+    public string Unanswered(VoterSet set, List<ByteString> names)
+    {
+        List<ByteString> lost = WithoutVotes(set).FindAll(names.Contains);
+        List<ByteString> silent = names.FindAll(name => !lost.Contains(name));
+        string loss = lost.Count > 0 ? "; " + LossOf(lost) : "";
+        return silent.Count > 0 ? $"{loss}; no answer from {Names(silent)}" : loss;
+    }
+
     /// <returns>Sentences that say since when the nodes are absent; empty if that is known of none.</returns>
     public string Absences(List<ByteString> names, Instant now)
     {

@@ -79,7 +79,7 @@ internal sealed class OnceCoordinator : NodePart
             new VoteTransfer(node, store, _peers, gossip, stores, absent, peers.Transfers, OnVoterSetChanged),
             bootstrap,
             roster,
-            new VoterReconfiguration(node, store, _peers, gossip, roster, proposer),
+            new VoterReconfiguration(node, store, _peers, gossip, roster, proposer, missing),
             new VoterHandover(node, store, _peers, gossip, roster),
             missing);
         _parts =

@@ -412,10 +412,9 @@ internal sealed class PaxosProposer(
         int count = silent.RemoveAll(call.Responses.ContainsKey);
         int voterCount = call.Set.Voters.Length;
         string answered = $"{count} of {voterCount} voters have answered";
+        string unanswered = missing.Unanswered(call.Set, silent);
         List<ByteString> lost = missing.WithoutVotes(call.Set).FindAll(silent.Contains);
         silent.RemoveAll(lost.Contains);
-        string unanswered = (lost.Count > 0 ? "; " + MissingVoters.LossOf(lost) : "")
-            + (silent.Count > 0 ? "; no answer from " + MissingVoters.Names(silent) : "");
         if (count >= VoterSet.MajorityOf(voterCount))
         {
             return $"{answered}, but {WhyUndecided(call)}{unanswered}{error}";

@@ -12,7 +12,8 @@ namespace Serf.Cluster.Once;
 /// proposes: the voters decide each change like a key.
 /// </summary>
 internal sealed class VoterReconfiguration(
-    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, VoterRoster roster, PaxosProposer proposer)
+    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, VoterRoster roster, PaxosProposer proposer,
+    MissingVoters missing)
     : NodePart(node)
 {
     // A smaller set gains nothing by removing a failed voter, and would lose it if it came back.
@@ -150,14 +151,18 @@ internal sealed class VoterReconfiguration(
         VoterSet next = interrupted.Set.Next(interrupted.Change);
         List<Voter> silent = [.. next.Voters.Where(voter => !roster.Answers(voter, now))];
         AskSilent(silent, now);
-        if (!interrupted.IsReported && silent.TrueForAll(voter => peers.IsSilent(voter.Name, _silentSince, now)))
+        if (!interrupted.IsReported && silent.TrueForAll(IsKnownAsUnable))
         {
             interrupted.IsReported = true;
             Node.Log.Write(
                 LogLevel.Warn,
                 $"serf: Once: the voters cannot change: an interrupted change to {next} comes first, and would leave "
-                + $"no majority; no answer from {MissingVoters.Names(silent.ConvertAll(static voter => voter.Name))}");
+                + $"no majority{missing.Unanswered(next, silent.ConvertAll(static voter => voter.Name))}");
         }
+
+        // One that has lost its votes, or cannot write them, still sends its status.
+        bool IsKnownAsUnable(Voter voter) =>
+            peers.RecentStatusOf(voter.Name, now) is not null || peers.IsSilent(voter.Name, _silentSince, now);
     }
 
     private bool WantsCandidate(List<ClusterMember> candidates, int expectedCount)

@@ -180,6 +180,30 @@ public sealed class VoterLifetimeTests
     }
 
     [Fact]
+    public void A_voter_without_its_votes_is_named_if_it_blocks_an_interrupted_removal_and_a_reset_ends_that()
+    {
+        Machine[] servers = FormWithInterruptedRemovalOfLast();
+        Assert.Equal(OnceOutcome.Won, Call(servers[3], "monday").Outcome);
+        List<string> log = [];
+        _cluster.World.Log = (_, _, text) => log.Add(text);
+        BlockedChanges blocked = new(_cluster);
+        Stop(servers[1], servers[2]);
+        servers[1].WipeStore();
+        Start(servers[1]);
+        servers[0].Remove(servers[2], prune: true);
+        _cluster.Run(30);
+        Assert.Contains(
+            "serf: Once: the voters cannot change: an interrupted change to n0, n1, n2, n3 comes first, and would "
+            + "leave no majority; n1 has lost its votes; no answer from n2",
+            log);
+
+        blocked.Mend([servers[0], servers[1], servers[3], servers[4]]);
+
+        Assert.Equal("n0, n1, n3, n4", $"{servers[0].Set}");
+        Assert.Equal(OnceOutcome.Taken, Call(servers[1], "monday").Outcome);
+    }
+
+    [Fact]
     public void An_interrupted_removal_that_leaves_a_majority_delays_no_other_change()
     {
         Machine[] servers = FormWithInterruptedRemovalOfLast();
