@@ -79,6 +79,28 @@ public sealed class AgentCheckerTests
             "n1 is healthy, and has not run it", Assert.Throws<SimFailureException>(() => _cluster.Run(10)).Message);
     }
 
+    [Theory]
+    [InlineData(9, 1)]
+    [InlineData(11, 0)]
+    public void A_command_that_has_arrived_starts_unless_the_clock_is_set_back_by_over_ten_minutes(
+        int minutes, int runCount)
+    {
+        CommandWorkload commands = new(_cluster);
+        Form(count: 1);
+        Machines[0].CopySeconds = 3;
+        SentFiles files = new(_cluster.Random, 100);
+        files.Upload(Machines[0].Agent!, isForCommand: true, Assert.Null);
+        _cluster.Run(1);
+        commands.Send(Machines[0].Agent!, commands.Plan(size: 0, seconds: 0) with { Files = files });
+        _cluster.Run(1);
+        Assert.Empty(Machines[0].Runs);
+
+        Machines[0].ClockError = -(long)TimeSpan.FromMinutes(minutes).TotalMilliseconds;
+        _cluster.Run(10);
+
+        Assert.Equal(runCount, Machines[0].Runs.Count);
+    }
+
     [Fact]
     public void A_deploy_that_a_handler_has_finished_before_its_delivery_is_owed_only_under_another_id()
     {

@@ -17,7 +17,8 @@ namespace Serf.Simulation.Commands;
 /// </summary>
 internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
 {
-    private readonly HashSet<(SimAgent Agent, EventId Id)> _stored = [];
+    // The agent's clock when it has stored a command.
+    private readonly Dictionary<(SimAgent Agent, EventId Id), long> _stored = [];
     private readonly HashSet<(SimAgent Agent, EventId Id)> _refused = [];
     private readonly HashSet<(SimAgent Agent, int Send)> _stopped = [];
 
@@ -32,7 +33,7 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
     {
         if (userEvent.Command is not null)
         {
-            _stored.Add((agent, userEvent.Id));
+            _stored.TryAdd((agent, userEvent.Id), agent.WallTime);
             bool hasRun = agent.Machine.Runs.Exists(run => run.Event.Id == userEvent.Id);
             agent.Host.Require(hasRun ? "it has lost the event of a command that has run" : null);
         }
@@ -42,7 +43,7 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
     {
         cluster.See("event store full");
         agent.Host.Require(
-            _stored.Contains((agent, command.Id)) ? $"it refuses {command.Id}, which it has stored before" : null);
+            _stored.ContainsKey((agent, command.Id)) ? $"it refuses {command.Id}, which it has stored before" : null);
         _refused.Add((agent, command.Id));
     }
 
@@ -108,6 +109,12 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
 
         SimAgent agent = run.Agent;
         long age = agent.WallTime - signature.SignedAt;
+        long limit = signature.ExpiresAt - signature.SignedAt;
+
+        // The limit holds in both directions when a command arrives (docs/protocol/run.md#start). If the clock is set
+        // back before its start, "the signer's clock may be up to 10 minutes ahead" (docs/security.md).
+        long firstAge = _stored.GetValueOrDefault((agent, run.Event.Id), agent.WallTime) - signature.SignedAt;
+        long leadMax = firstAge < -limit ? limit : Math.Max(limit, SignatureGate.LeadMillisecondsMax);
 
         // The record of a deploy is valid as long as its key is listed.
         bool expires = run.Event.Keep is not { Step: KeepStep.Record };
@@ -116,7 +123,7 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
         [
             (!run.Machine.AllowsCommands, "without run_signers"),
             (!run.Machine.ListsRunSigner, "although its signer is not listed"),
-            (expires && Math.Abs(age) > signature.ExpiresAt - signature.SignedAt, $"{age} ms after its signing"),
+            (expires && (age > limit || age < -leadMax), $"{age} ms after its signing"),
             (expires && age > (agent.Now - agent.StartedAt).TotalMilliseconds + 1, "although it is older than the agent"),
             (_refused.Contains((agent, run.Event.Id)), "after it has refused it"),
             (agent.Handlers.IsDraining, "during its shutdown"),
