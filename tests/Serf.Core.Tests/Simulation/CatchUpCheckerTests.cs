@@ -7,6 +7,7 @@ using Serf.Primitives;
 using Serf.Rollouts;
 using Serf.Rpc.Protocol;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Everything;
 using Serf.Simulation.Files;
 using Serf.Simulation.Kept;
 using Serf.Simulation.Reports;
@@ -346,6 +347,27 @@ public sealed class CatchUpCheckerTests
         Assert.Equal("v2", _subject.TagOf(full.Agent!));
     }
 
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(300, false)]
+    public void A_recovery_waits_for_the_timeouts_of_failing_checks_and_no_longer(int idleSeconds, bool passes)
+    {
+        RecoveryChecker recovery = new(_cluster);
+        _cluster.Observers.AddRange([recovery, new FailingChecks()]);
+        _clients.IsOutage = true;
+        HealthWait health = new("check", NodeReturn.None, TimeSpan.FromSeconds(100));
+        Instant end = _cluster.World.Now + (3 * health.Timeout) + TimeSpan.FromSeconds(idleSeconds);
+        KeptClient client = Deploy(
+            _subject, version: 1, health: health,
+            change: static options => options with { Expectation = new(1, IsShare: false) });
+
+        Exception? found = Record.Exception(
+            () => recovery.Await(() => client.IsBusy || _cluster.World.Now < end ? "work remains" : null));
+
+        Assert.Equal(passes ? null : "work remains", found?.Message);
+        Assert.Equal(passes ? 1 : 0, _cluster.World.Report.Excuses[RecoveryChecker.RecoveryWaitsForChecks]);
+    }
+
     private KeptChecker CheckerOf(KeptSubject subject) => new(_cluster, subject, new KeptRunChecker(_cluster, subject));
 
     private SimRun BeginSlowTrial()
@@ -366,7 +388,7 @@ public sealed class CatchUpCheckerTests
     // A version that was deployed before is a rollback, unless the test says otherwise.
     private KeptClient Deploy(
         KeptSubject subject, byte version, int batchSize = 1, Func<RolloutOptions, RolloutOptions>? change = null,
-        SentFiles? files = null, bool? isRollback = null, string nodes = "")
+        SentFiles? files = null, bool? isRollback = null, string nodes = "", HealthWait? health = null)
     {
         string[] names = nodes.Split(',', StringSplitOptions.RemoveEmptyEntries);
         EventTarget selected =
@@ -378,12 +400,13 @@ public sealed class CatchUpCheckerTests
         {
             Label = subject.IsDeploy ? label : "",
             Batch = $"{batchSize}",
+            Health = health,
             IsRollback = isRollback ?? subject.Releases.Exists(one => one.Version == version),
         });
         KeptClient client = new(subject, CheckerOf(subject), _clients, _cluster);
         client.Begin(_cluster.Machines[0].Agent!, _ => client.RollOut(wanted, target =>
         {
-            RolloutOptions options = new(subject.Name, target, wanted.Payload, new NodeCount(batchSize));
+            RolloutOptions options = new(subject.Name, target, wanted.Payload, new NodeCount(batchSize)) { Health = health };
             return new KeptRelease(version, files, new SentRollout(change?.Invoke(options) ?? options), _cluster.Machines[0]);
         }));
         return client;
@@ -399,6 +422,11 @@ public sealed class CatchUpCheckerTests
                 machine.FillDisk(DiskParts.Store, seconds: 60);
             }
         }
+    }
+
+    private sealed class FailingChecks : AgentObserver
+    {
+        public override void OnRunStarted(SimRun run) => run.Failure = run.Invocation.IsCheck ? SimRun.ExitFailure : null;
     }
 
     private sealed class SlowRuns : AgentObserver

@@ -11,8 +11,8 @@ using Serf.Simulation.Reports;
 namespace Serf.Simulation.Everything;
 
 /// <summary>
-/// Once the faults are over, a cluster finishes its work in four minutes. Only fetches may take longer, and the time
-/// begins anew with each step that one of them makes for the first time.
+/// Once the faults are over, a cluster finishes its work in four minutes. Fetches may take longer, and the time
+/// begins anew with each step that one of them makes for the first time. A batch that fails its check adds its timeout.
 /// </summary>
 internal sealed class RecoveryChecker(SimCluster cluster) : AgentObserver
 {
@@ -28,10 +28,17 @@ internal sealed class RecoveryChecker(SimCluster cluster) : AgentObserver
         nameof(RecoveryWaitsForTransfer), "docs/protocol/files.md", "The handler's later events wait during the fetch.",
         Recoveries, 0.005);
 
+    /// <summary>A rollout that tolerates failures waits for the check of one server after another.</summary>
+    public static readonly Excuse RecoveryWaitsForChecks = new(
+        nameof(RecoveryWaitsForChecks), "docs/commands.md", "at most this time has passed; then the node has failed",
+        Recoveries, 0.005);
+
     // Twice the time after which a fetch gives up, and a node forgets the lease of a dead worker.
     private static readonly TimeSpan _limit = TimeSpan.FromMinutes(4);
 
     private readonly HashSet<(Machine, string Handler, ByteString Name, ulong Time, int Attempt)> _failedFetches = [];
+    private readonly HashSet<(Machine, EventId Batch)> _failedChecks = [];
+    private TimeSpan _checkTime;
 
     /// <param name="remaining">Returns null, or what has not happened yet.</param>
     /// <exception cref="SimFailureException">It takes too long.</exception>
@@ -42,9 +49,15 @@ internal sealed class RecoveryChecker(SimCluster cluster) : AgentObserver
         Instant begunAt = cluster.World.Now;
         (Instant steppedAt, Excuse? excuse) = (begunAt, null);
         (int failureCount, long size) = (_failedFetches.Count, StoredSize());
+        _checkTime = TimeSpan.Zero;
         while (remaining() is { } text)
         {
-            Scenarios.Require(cluster.World.Now > steppedAt + _limit ? text : null);
+            if (cluster.World.Now > steppedAt + _limit)
+            {
+                Scenarios.Require(cluster.World.Now > steppedAt + _limit + _checkTime ? text : null);
+                excuse = RecoveryWaitsForChecks;
+            }
+
             cluster.Run(1);
             if (_failedFetches.Count > failureCount)
             {
@@ -61,6 +74,17 @@ internal sealed class RecoveryChecker(SimCluster cluster) : AgentObserver
         if (excuse is not null && cluster.World.Now > begunAt + _limit)
         {
             excuses.Use(excuse);
+        }
+    }
+
+    // Only a check that has failed is repeated.
+    public override void OnRunStarted(SimRun run)
+    {
+        if (run is { Invocation.IsCheck: true, Event: { Health: { } health, Keep.Step: KeepStep.Batch } }
+            && run.Machine.Runs.Exists(other => other != run && other.Invocation.IsCheck && other.Event == run.Event)
+            && _failedChecks.Add((run.Machine, run.Event.Id)))
+        {
+            _checkTime += health.Timeout;
         }
     }
 
