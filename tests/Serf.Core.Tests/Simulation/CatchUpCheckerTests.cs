@@ -146,6 +146,24 @@ public sealed class CatchUpCheckerTests
     }
 
     [Fact]
+    public void A_rollback_may_stop_at_the_check_of_a_server_that_has_refused_its_version_before_and_failed_since()
+    {
+        Machine sick = _cluster.Machines[1];
+        HealthWait health = new("check", NodeReturn.None, TimeSpan.FromSeconds(20));
+        Await(Deploy(_subject, version: 1, health: health));
+        Await(Deploy(_subject, version: 2));
+        (_clients.IsOutage, sick.CopySeconds) = (true, ExpiringCopySeconds);
+        Await(Deploy(_subject, version: 1, isRollback: false, health: health));
+        (sick.CopySeconds, _runs.Failing) = (null, sick);
+        Await(Deploy(_subject, version: 3));
+        _cluster.Observers.Add(new FailingChecks());
+
+        Await(Deploy(_subject, version: 1, health: health));
+
+        Assert.Equal(1, _cluster.Sights["rollback: stopped by an earlier failure"]);
+    }
+
+    [Fact]
     public void A_rollback_may_stop_if_a_refusal_is_still_on_its_way_at_the_timeout()
     {
         Machine slow = _cluster.Machines[1];

@@ -33,9 +33,9 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
     // When its transfer before the batches has ended.
     private readonly Dictionary<(Machine, ulong Serial), Instant> _fetched = [];
 
-    // By version, the serial of the last batch that has succeeded there, or was refused. A refusal leaves no record,
-    // so a later client only knows that the batch was sent (docs/protocol/rollouts.md#records).
-    private readonly Dictionary<(Machine, ByteString Name, ulong Content), ulong> _harmless = [];
+    // The batches whose command has succeeded there, or was refused. A refusal leaves no record, so a later client
+    // only knows that the batch was sent (docs/protocol/rollouts.md#records).
+    private readonly List<(Machine Machine, ByteString Name, ulong Content, ulong Serial)> _harmless = [];
 
     public override void OnOutcome(
         SimAgent agent, HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
@@ -47,7 +47,7 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
         else if (invocation.Event is UserEvent { Keep.Step: KeepStep.Batch } sent
             && (outcome.IsSuccess || outcome.Kind.IsRefusal))
         {
-            _harmless[(agent.Machine, sent.Name, ContentHash.OfVersion(sent))] = sent.Keep.Serial;
+            _harmless.Add((agent.Machine, sent.Name, ContentHash.OfVersion(sent), sent.Keep.Serial));
         }
 
         if (invocation.Event is UserEvent { Keep.Step: KeepStep.Batch } batch && !outcome.IsSuccess)
@@ -124,8 +124,9 @@ internal sealed class RollbackChecker(SimCluster cluster, RolloutChecker rollout
         ByteString name = part.Rollout.Options.Name;
         ulong content = ContentHash.OfVersion(part.Rollout.Options.Version);
         ulong? kept = part.Entry.Agent?.Host.Serf.Kept.Table.Find(name)?.Find(content)?.Keep!.Serial;
-        ulong sent = _harmless.GetValueOrDefault((machine, name, content));
-        return part.Sick.Contains(machine) && sent > kept && sent < SerialOf(part);
+        return part.Sick.Contains(machine) && _harmless.Exists(
+            sent => (sent.Machine, sent.Name, sent.Content) == (machine, name, content)
+                && sent.Serial > kept && sent.Serial < SerialOf(part));
     }
 
     private bool IsHealthy(Machine machine, RolloutPart part) =>
