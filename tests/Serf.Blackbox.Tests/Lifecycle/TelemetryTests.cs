@@ -62,8 +62,7 @@ public sealed class TelemetryTests : BlackboxTest
         Assert.Empty(Differences(Keys(await ours), Keys(await theirs)));
 
         // Counts that must be equal.
-        string[] certain =
-            ["serf.events.deploy", "serf.events", "serf.queries", "serf.member.update", "serf.query_responses"];
+        string[] certain = ["serf.events.deploy", "serf.events", "serf.queries", "serf.member.update"];
         Assert.All(certain, key => Assert.Equal(SumOf(key, theirs.Result), SumOf(key, ours.Result)));
         Assert.All(ourStatsd.Pieces, piece => Assert.InRange(piece.Length, 1, 1400));
     }
@@ -225,7 +224,7 @@ public sealed class TelemetryTests : BlackboxTest
         first.AwaitStatuses($"{name}1=alive {name}2=alive {name}3=alive");
         first.Run("event", "deploy");
         first.Run("event", "with space:colon", "x");
-        first.Run("query", "-timeout=10s", "load");
+        string answers = first.Run("query", "-timeout=10s", "load");
         first.Run("tags", "-set", "k=v");
 
         // It falls silent. A killed one refuses packets, and may be declared dead before everybody has suspected it.
@@ -244,6 +243,9 @@ public sealed class TelemetryTests : BlackboxTest
             _patience,
             () => _required.All(Keys(server.Text).Contains),
             () => "missing: " + string.Join(", ", _required.Except(Keys(server.Text))) + "\n" + first.Process.Describe());
+
+        // The original's gossip may miss a node, so each program's counter is compared with its own output.
+        Assert.Equal(answers.Split("Response from").Length - 1, SumOf("serf.query_responses", server.Text));
         return server.Text;
     }
 }
