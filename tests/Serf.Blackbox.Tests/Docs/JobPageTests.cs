@@ -46,6 +46,17 @@ public sealed partial class JobPageTests : BlackboxTest
     }
 
     [Fact]
+    public void The_sender_warns_only_of_a_mistyped_queue()
+    {
+        using PageShell shell = StartWorker();
+
+        string mistyped = Run(shell, Step("send.py").Replace("/mail", "/mial", StringComparison.Ordinal));
+
+        Assert.Contains("this node knows no queue \"mial\"", mistyped, StringComparison.Ordinal);
+        Assert.Empty(Run(shell, Step("send.py")));
+    }
+
+    [Fact]
     public void An_urgent_job_passes_a_backlog()
     {
         using PageShell shell = StartWorker();
