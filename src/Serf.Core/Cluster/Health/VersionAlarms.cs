@@ -138,7 +138,18 @@ internal sealed class VersionAlarms(
             return WithCaution(Remedies.OfLostNodes(status, down));
         }
 
-        return HasFailedInOutage() ? Remedies.OfAttemptInOutage(status) : WithCaution(Remedies.OfAttempt(status));
+        if (HasFailedInOutage())
+        {
+            return Remedies.OfAttemptInOutage(status);
+        }
+
+        // The way back has stopped, perhaps an automatic one. A rollback finishes it, and gives nothing up.
+        if (status.IsUnfinished && IsReturning && HasKeptLabel(rollout.Label))
+        {
+            return WithCaution(Remedies.OfFailedReturn(status));
+        }
+
+        return WithCaution(Remedies.OfAttempt(status));
     }
 
     /// <param name="names">At least one of them differs, or has failed its check.</param>

@@ -348,6 +348,18 @@ public sealed class AlarmRulesTests
     }
 
     [Fact]
+    public void A_stopped_rollback_to_the_kept_version_is_to_be_finished_also_after_its_node_has_healed()
+    {
+        Node("web1");
+        Node("web2");
+        _summaries["web2"].FailedRollouts.Add(Refused(2) with { IsKept = true, Label = "v1" });
+        KeepV1(isUnfinished: true, new KeptNode("web1", KeptNode.Current, "v1"));
+        _kept[0] = _kept[0] with { UndoSerial = 1 };
+
+        Assert.Equal("Mend the cause, and run: serf rollback deploy v1", Assert.Single(Report().Alarms).Remedy);
+    }
+
+    [Fact]
     public void A_plain_event_on_one_node_does_not_hide_a_rollout_that_has_stopped_on_another()
     {
         Node("web1", KeptBatch(2, RecordState.Ok));
