@@ -31,7 +31,7 @@ public sealed class CatchUpCheckerTests
     public CatchUpCheckerTests()
     {
         _clients = new RolloutClients(_cluster) { IsCalm = true, IsStrict = true };
-        _cluster.Observers.Add(_runs);
+        _cluster.Observers.AddRange([_runs, new KeptRunChecker(_cluster, _subject)]);
         while (_cluster.Machines.Count < 3)
         {
             _cluster.Add().Tags = Tags.From([KeptRelease.Tag]);
@@ -116,6 +116,33 @@ public sealed class CatchUpCheckerTests
         _cluster.Run(30);
 
         Assert.Null(CheckerOf(_subject).Unfinished(counts: false));
+    }
+
+    [Fact]
+    public void A_server_whose_repair_has_passed_only_its_second_check_gets_the_deploy_that_began_before_it()
+    {
+        HealthWait health = new("check", NodeReturn.None, TimeSpan.FromSeconds(8));
+        Await(Deploy(_subject, version: 1, health: health));
+        KeptClient deploy = Deploy(_subject, version: 2, health: health, change: static options => options with
+        {
+            Skip = ["n2"],
+            Expectation = new(2, IsShare: false),
+            Pause = TimeSpan.FromMinutes(1),
+        });
+        _cluster.Run(15);
+        FailingChecks outage = new();
+        _clients.IsOutage = true;
+        _cluster.Observers.Add(outage);
+        Await(Deploy(
+            _subject, version: 1, isRollback: false, nodes: "n2", health: health, isForced: true,
+            change: static options => options with { Overlaps = true }));
+        _ = _cluster.Observers.Remove(outage);
+
+        Await(deploy);
+        _cluster.Run(30);
+
+        Assert.Equal(1, _cluster.Sights["deploy: check tried again"]);
+        Assert.All(_cluster.Agents, agent => Assert.Equal("v2", _subject.TagOf(agent)));
     }
 
     [Fact]
@@ -406,7 +433,8 @@ public sealed class CatchUpCheckerTests
     // A version that was deployed before is a rollback, unless the test says otherwise.
     private KeptClient Deploy(
         KeptSubject subject, byte version, int batchSize = 1, Func<RolloutOptions, RolloutOptions>? change = null,
-        SentFiles? files = null, bool? isRollback = null, string nodes = "", HealthWait? health = null)
+        SentFiles? files = null, bool? isRollback = null, string nodes = "", HealthWait? health = null,
+        bool isForced = false)
     {
         string[] names = nodes.Split(',', StringSplitOptions.RemoveEmptyEntries);
         EventTarget selected =
@@ -419,6 +447,7 @@ public sealed class CatchUpCheckerTests
             Label = subject.IsDeploy ? label : "",
             Batch = $"{batchSize}",
             Health = health,
+            IsForced = isForced,
             IsRollback = isRollback ?? subject.Releases.Exists(one => one.Version == version),
         });
         KeptClient client = new(subject, CheckerOf(subject), _clients, _cluster);

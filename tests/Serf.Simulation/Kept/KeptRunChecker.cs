@@ -384,7 +384,7 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
 
         KeptRelease before = ReleaseOf(last);
         bool retriesKept = subject.IsDeploy && IsCatchUp(run) && before.Version == release.Version;
-        if (before.Serial > release.Serial && !retriesKept)
+        if (LastTriedSince(last).Serial > release.Serial && !retriesKept)
         {
             return $"and so goes back from {before}";
         }
@@ -419,6 +419,14 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
         // Anybody can make a handler try again, by sending the record.
         bool isEarly = subject.IsDeploy && last.Agent == run.Agent && run.StartedAt < last.StartedAt + _retryDelayMin;
         return isEarly ? "without a pause after its failure" : null;
+    }
+
+    // After a failed check, the retry of the kept version is only its check.
+    private KeptRelease LastTriedSince(SimRun last)
+    {
+        SimRun latest = last.Machine.Runs.FindLast(one => one.Event.Name == subject.Name && !IsPlain(one))!;
+        bool retriesKept = IsCatchUp(latest) && ReleaseOf(latest).Version == ReleaseOf(last).Version;
+        return ReleaseOf(retriesKept ? latest : last);
     }
 
     // A restart hurries one try. After that a node pauses ever longer, also if each try restarts it.
