@@ -23,7 +23,7 @@ public sealed class CatchUpCheckerTests
     // The signature of a command expires meanwhile, so the server refuses it.
     private const double ExpiringCopySeconds = 25;
 
-    private readonly SimCluster _cluster = new(SimCluster.NewWorld(seed: 1, machineCountMax: 3));
+    private readonly SimCluster _cluster = new(SimCluster.NewWorld(seed: 1, machineCountMax: 5));
     private readonly KeptSubject _subject = new("app", isDeploy: true);
     private readonly RolloutClients _clients;
     private readonly SlowRuns _runs = new();
@@ -85,6 +85,36 @@ public sealed class CatchUpCheckerTests
         Await(Deploy(_subject, version: 3, nodes: nodes, change: static one => one with { FailureCountMax = new(1) }));
 
         Assert.Equal(goesOn, _cluster.Machines[0].Runs[^1].StartedAt < slow.StartedAt + slow.Duration);
+    }
+
+    [Fact]
+    public void A_deploy_that_can_spare_a_server_waits_for_its_older_command_only_until_the_timeout()
+    {
+        while (_cluster.Machines.Count < 5)
+        {
+            Machine added = _cluster.Add();
+            added.Tags = Tags.From([KeptRelease.Tag]);
+            _cluster.Start(added);
+        }
+
+        _cluster.Run(10);
+        Await(Deploy(_subject, version: 1));
+        (_clients.IsOutage, _runs.Slowest) = (true, _cluster.Machines[1]);
+        _ = Deploy(_subject, version: 2, batchSize: 2, nodes: "n1,n2");
+        _cluster.Run(3);
+        SimRun slow = _runs.Slowest.Runs[^1];
+
+        Await(Deploy(_subject, version: 3, batchSize: 2, nodes: "n0,n1,n3,n4", change: static options => options with
+        {
+            FailureCountMax = new(1),
+            BatchTimeout = SlowRuns.Duration + TimeSpan.FromSeconds(1),
+        }));
+
+        Assert.True(LastPart.HasSaid("these members go last"));
+        Assert.Equal(2, _cluster.Machines.SelectMany(static one => one.Runs).Count(IsEarly));
+
+        bool IsEarly(SimRun run) =>
+            run.Event.Details!.Label == "v3" && run.StartedAt < slow.StartedAt + BatchRule.Patience;
     }
 
     [Theory]

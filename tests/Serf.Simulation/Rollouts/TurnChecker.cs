@@ -65,10 +65,14 @@ internal sealed class TurnChecker(SimCluster cluster, RolloutChecker rollouts, S
 
         RolloutOptions options = part.Rollout.Options;
         List<SimRun> slow = open.FindAll(one => rollouts.PartOf(one) != part
-            && run.StartedAt >= Instant.Max(one.StartedAt, part.BegunAt) + BatchRule.Patience);
+            && run.StartedAt >= Instant.Max(one.StartedAt, part.BegunAt) + WaitFor(one));
         int spareCount = part.OutageCountMax - options.BatchSize.Number;
         bool canSpare = slow.DistinctBy(static one => one.Machine).Count() <= spareCount;
         return canSpare && cluster.Present.Any(Serves) ? slow : [];
+
+        // A server whose command still runs has refused its batch, and the timeout of the batch ends that wait too.
+        TimeSpan WaitFor(SimRun other) =>
+            other.IsAlive && options.BatchTimeout < BatchRule.Patience ? options.BatchTimeout : BatchRule.Patience;
 
         bool Serves(Machine machine) => log.Serves(machine, run.Event.Name)
             && !open.Exists(one => one.Machine == machine)
