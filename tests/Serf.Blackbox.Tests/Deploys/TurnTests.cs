@@ -51,4 +51,27 @@ public sealed class TurnTests : DeployCluster
         AwaitMatch(web2, 0, Advice, "top");
         AwaitMatch(web2, 0, """stopped":\s*\[\s*"app"\s*\]""", "top", "-format=json");
     }
+
+    [Fact]
+    public void A_server_that_joins_during_the_first_deploy_shows_it_running_and_then_unfinished()
+    {
+        Machine web1 = Server("web1", Web);
+        _ = Server("web2", Web);
+        Write("hold-web2-v2", "");
+        SerfProcess app = BeginAs("anna", web1, Words("v2", [Web, "-batch=1", Check]));
+        AwaitRun("web2", "v2");
+
+        Machine late = Server("db1");
+
+        CliResult running = AwaitMatch(late, 0, $"Running: {AnnasDeploy}", "top");
+        Assert.DoesNotContain("has not finished", running.Output, StringComparison.Ordinal);
+        app.Send(Signal.Kill);
+        File.Delete(PathOf("hold-web2-v2"));
+
+        // A recent batch holds the alarm back.
+        Thread.Sleep(TimeSpan.FromMinutes(1));
+        AwaitMatch(late, 0, "The first rollout of app has not finished.*serf kept -delete app", "top");
+        AssertEnds(0, "app", Anna(late, "kept", "-delete", "app"));
+        AwaitMatch(late, 0, "^db1: 3 alive, [0-9.]+ events/s", "top");
+    }
 }

@@ -170,6 +170,23 @@ public sealed class KeptRefusalTests : KeptCluster
     }
 
     [Fact]
+    public void An_agent_without_an_event_store_does_not_advise_to_delete_a_name_that_others_keep()
+    {
+        Agent web = Web("web", null);
+        RollOut(web, "v1");
+        _ = Write("fail-web-v2", "");
+        AssertEnds(1, "This version is not kept", Roll(web, "v2", "-batch=1"));
+        Agent bare = Start("bare", $"-join={web.Gossip}");
+        bare.AwaitStatuses("bare=alive web=alive", Patience);
+
+        CliResult top = bare.Cli("top", "-format=json");
+
+        AssertEnds(0, "failed on web", top);
+        Assert.DoesNotContain("kept -delete", top.Output, StringComparison.Ordinal);
+        Assert.DoesNotContain("unfinished", top.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Nothing_is_sent_if_a_node_has_no_room_for_the_tag()
     {
         Agent web = Web("web", null);

@@ -79,7 +79,18 @@ internal sealed class AlarmRules(
     {
         List<BegunRollout> begun =
             [.. answers.SelectMany(static one => one.Begun).Distinct().OrderByDescending(static one => one.Serial)];
-        return statuses.ConvertAll(status => begun.Aggregate(status, (known, one) => one.AddTo(known, cluster)));
+
+        // Nodes compare only their records, so one that has joined later may not know a name that has none.
+        List<KeptStatus> all = [.. statuses];
+        foreach (BegunRollout rollout in begun)
+        {
+            if (!all.Exists(status => status.Name == rollout.Name))
+            {
+                all.Add(new(rollout.Name, Serial: 0, IsUnfinished: false, [], "", []));
+            }
+        }
+
+        return all.ConvertAll(status => begun.Aggregate(status, (known, one) => one.AddTo(known, cluster)));
     }
 
     private static string NamesOf(List<string> nodes) => NameList.Of(nodes, NameCountMax);

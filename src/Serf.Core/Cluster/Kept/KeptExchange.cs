@@ -55,7 +55,16 @@ internal sealed class KeptExchange(
     /// <summary>A state exchange has shown the sum over a member's table.</summary>
     public void OnSum(ByteString name, ulong sum, Instant now)
     {
-        if (sum != 0 && sum != table.Sum && !IsFetching && members.Find(name.Span) is { } member)
+        if (sum != 0 && sum != table.Sum)
+        {
+            FetchFrom(name, now);
+        }
+    }
+
+    /// <summary>Fetches the table of a member that knows more, unless another is being fetched.</summary>
+    public void FetchFrom(ByteString name, Instant now)
+    {
+        if (!IsFetching && members.Find(name.Span) is { } member)
         {
             IsFetching = true;
             Fetch(member, now, (_, _) => IsFetching = false);

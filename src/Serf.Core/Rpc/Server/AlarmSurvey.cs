@@ -78,6 +78,30 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock) : IResultSink
             return;
         }
 
+        if (_reports.FirstOrDefault(one => HasUnknownRollout(one.Value)).Key is not { } member)
+        {
+            Answer();
+            return;
+        }
+
+        // A first rollout has begun before this node has joined. The remedy needs its attempt in this node's table.
+        node.Kept.Exchange.FetchFrom(ByteString.FromText(member), clock.Now);
+
+        // Its client may still run.
+        if (!_hasAskedTurns)
+        {
+            _hasAskedTurns = node.AskTurns(_turns, _ => Answer(), clock.Now) is null;
+            if (_hasAskedTurns)
+            {
+                return;
+            }
+        }
+
+        Answer();
+    }
+
+    private void Answer()
+    {
         List<MemberInfo> members = node.MembersOfCluster(clock.Now);
         List<string> unanswered = TakeReports(members);
         List<KeptStatus> kept = node.KeptStatuses(clock.Now);
@@ -99,6 +123,22 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock) : IResultSink
     private AlarmReport WithQueues(AlarmReport report) =>
         report with { Alarms = [.. report.Alarms, .. QueueAlarms.Of(node.QueueConditions(clock.Now))] };
 
+    private bool HasUnknownRollout(EventReport report) => SummaryIn(report) is { } summary
+        && summary.Begun.Exists(rollout => !_keptBefore.Exists(status => status.Name == rollout.Name));
+
+    private NodeSummary? SummaryIn(EventReport report)
+    {
+        NodeSummary? summary = NodeSummary.In(report.Results);
+
+        // A node without an event store has no table, and would take each rollout for the first of its name.
+        if (summary is not null && !node.Kept.IsOpen)
+        {
+            return summary with { Begun = [] };
+        }
+
+        return summary;
+    }
+
     private static bool IsLiveAgent(MemberInfo member) =>
         member.Status == MemberStatus.Alive && !EmbeddedTag.IsIn(member.Tags);
 
@@ -111,7 +151,7 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock) : IResultSink
         {
             string name = member.Name.ToString();
             EventReport report = _reports.GetValueOrDefault(name) ?? new(RunState.Silent, []);
-            NodeSummary? summary = NodeSummary.In(report.Results);
+            NodeSummary? summary = SummaryIn(report);
             if (summary is null && (report.State == RunState.Silent || NodeSummary.IsIn(report.Results)))
             {
                 unanswered.Add(name);

@@ -183,6 +183,17 @@ public sealed class AlarmRulesTests
         Assert.Equal(alarm, string.Concat(Alarms()).Split('|')[0]);
     }
 
+    [Fact]
+    public void A_node_learns_from_the_others_of_a_name_that_has_never_been_kept()
+    {
+        Node("web1");
+        KeyValuePair<ByteString, ByteString> tag = new(ByteString.FromText("kept.deploy"), ByteString.FromText("v2"));
+        _members[0] = _members[0] with { Tags = Tags.From([tag]) };
+        _summaries["web1"] = NodeSummary.In([new NodeSummary([], []) { Begun = [new(_deploy, 3)] }.ToResult()])!;
+
+        Assert.Equal("The first rollout of deploy has not finished", Assert.Single(Alarms()).Split('|')[0]);
+    }
+
     [Theory]
     [InlineData(HealthWait.NotPassed)]
     [InlineData(HealthWait.NotBack)]
