@@ -47,9 +47,13 @@ public sealed partial class FakeSshTests : CommandCluster
         ];
 
         Assert.All(commands, command =>
-            Assert.Equal(Comparable(_web.Cli(command.Split(' '))), Comparable(Remote(command.Split(' ')))));
+        {
+            Assert.Equal(Comparable(_web.Cli(command.Split(' '))), Comparable(Remote(command.Split(' '))));
+
+            // Later, another process may have this ID.
+            Assert.False(Directory.Exists($"/proc/{Recorded("sessions")[^1]}"));
+        });
         Assert.Equal(commands.Length, Recorded("logins").Length);
-        Assert.All(Recorded("sessions"), process => Assert.False(Directory.Exists($"/proc/{process}")));
     }
 
     [Fact]
