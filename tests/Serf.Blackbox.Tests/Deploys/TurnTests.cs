@@ -71,6 +71,7 @@ public sealed class TurnTests : DeployCluster
         // A recent batch holds the alarm back.
         Thread.Sleep(TimeSpan.FromMinutes(1));
         AwaitMatch(late, 0, "The first rollout of app has not finished.*serf kept -delete app", "top");
+        Assert.DoesNotContain("unselected", late.Run("top", "-format=json"), StringComparison.Ordinal);
         AssertEnds(0, "app", Anna(late, "kept", "-delete", "app"));
         AwaitMatch(late, 0, "^db1: 3 alive, [0-9.]+ events/s", "top");
     }

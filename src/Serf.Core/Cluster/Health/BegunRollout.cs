@@ -34,7 +34,9 @@ internal sealed record BegunRollout(ByteString Name, ulong Serial)
             return status;
         }
 
-        return begun with { Nodes = KeptNode.Of(new(Name) { BegunSerial = Serial }, members, static _ => true) };
+        // Without a record, each node that has run the name counts as selected.
+        List<KeptNode> nodes = KeptNode.Of(new(Name) { BegunSerial = Serial }, members, static _ => true);
+        return begun with { Nodes = nodes, Unselected = [] };
     }
 
     public void Write(ByteBuffer output)
