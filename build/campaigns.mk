@@ -26,10 +26,11 @@ COMMIT_1.20.0 := 7cc76cd2
 COMMIT_1.21.0 := 08194e60
 COMMIT_1.22.0 := 6446ee8d
 COMMIT_1.23.0 := 4c4b6675
+COMMIT_1.24.0 := 79767d7f
 # The releases whose tests and samples must still pass, and those from which a cluster must upgrade.
-TESTED_RELEASES := 1.19.0 1.20.0 1.21.0 1.22.0 1.23.0
+TESTED_RELEASES := 1.24.0
 LAST_RELEASE := $(lastword $(TESTED_RELEASES))
-ALL_RELEASES := 1.12.33 1.18.0 $(TESTED_RELEASES)
+ALL_RELEASES := $(TESTED_RELEASES)
 
 # $(call selected,RELEASES): those that RELEASE= names, as 1.20 or 1.20.0, or all of them.
 selected = $(if $(RELEASE),$(filter $(RELEASE) $(RELEASE).%,$(1)),$(1))

@@ -4,7 +4,7 @@ from pathlib import Path
 
 from suite import Suite, Test
 
-REASONS = ("words", "checkout", "wrong", "opposite", "internal", "timed")
+REASONS = ("break", "words", "checkout", "wrong", "internal", "timed")
 
 
 class ListError(Exception):
@@ -22,7 +22,13 @@ class Permit:
         return self.name in (test.name, test.method)
 
 
-def read_permits(path: Path, releases: list[str]) -> list[Permit]:
+def rows_of(page: Path) -> list[str]:
+    """The first cell of each row in the tables of a page."""
+    return [line.split("|")[1].strip() for line in page.read_text().splitlines() if line.startswith("| ")]
+
+
+def read_permits(path: Path, releases: list[str], release_page: Path) -> list[Permit]:
+    rows = rows_of(release_page)
     permits = []
     reason = None
     for number, line in enumerate(path.read_text().splitlines(), 1):
@@ -39,6 +45,8 @@ def read_permits(path: Path, releases: list[str]) -> list[Permit]:
                 raise ListError(f"{place}: '{reason}' is none of the reasons: {', '.join(REASONS)}")
             if not explanation.strip():
                 raise ListError(f"{place}: the reason has no explanation")
+            if reason == "break" and sum(row.startswith(explanation.strip()) for row in rows) != 1:
+                raise ListError(f"{place}: exactly one row of {release_page.name} must begin with these words")
         else:
             release, _, name = line.strip().partition(" ")
             if not reason:

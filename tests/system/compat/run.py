@@ -18,6 +18,7 @@ from permitted import ListError, Permit, permits_of, read_permits
 from suite import HERE, PROJECTS, ROOT, Result, Suite, Test
 
 WORK = ROOT / "artifacts/compat"
+RELEASE_PAGE = ROOT / "docs/releases/2.0.md"
 
 # The reports that take many minutes skip themselves with these words.
 EXPECTED_SKIP = "Run by hand: make "
@@ -130,7 +131,7 @@ def changed_tests(suite: Suite) -> list[Test]:
 
 def check(arguments: argparse.Namespace, program: Path) -> int:
     commits = dict(pair.split("=") for pair in arguments.known)
-    permits = read_permits(HERE / "permitted.txt", list(commits))
+    permits = read_permits(HERE / "permitted.txt", list(commits), RELEASE_PAGE)
     suites = [Suite(release, WORK / release, program) for release in arguments.releases]
     # After the listing, so that a test which cannot be loaded with today's libraries is not overlooked.
     for release in arguments.releases:
