@@ -42,20 +42,20 @@ internal sealed class ExampleNode(string name)
 
     public bool HasFailed => ShownRecord is { State: RecordState.Failed };
 
-    public bool ShowsRecord => IsAlive && !Traits.Has("silent") && !Traits.Has("dead") && !Traits.Has("1.19");
+    public bool ShowsRecord => IsAlive && !Traits.Has("silent") && !Traits.Has("dead");
 
     public MemberInfo Info => new(ByteString.FromText(name), default, Tags, Status, default)
     {
-        Release = Traits.Has("1.19") ? new(1, 19, 0) : Traits.Has("1.23") ? new(1, 23, 0) : ProgramRelease.Current,
+        Release = ProgramRelease.Current,
         Lifetime = Traits.Has("ephemeral") ? NodeLifetime.Ephemeral : NodeLifetime.Lasting,
         IsExpected = Traits.Has("down") || Traits.Has("listed-down"),
     };
 
     public RecordAnswer Answer => new(ShownRecord)
     {
-        Version = _batch?.Keep is null || Traits.Has("1.21") ? 0 : ContentHash.OfVersion(Traits.Has("other-version") ? PlainEvent : _batch),
+        Version = _batch?.Keep is null || Traits.Has("old-record") ? 0 : ContentHash.OfVersion(Traits.Has("other-version") ? PlainEvent : _batch),
         Accepted = Traits.Has("has-accepted") && _record is { Mark: { } last } ? last with { Event = new(last.Event.Time + 1, 1) } : null,
-        OffersCheck = ShownRecord is { State: RecordState.Ok } && _batch?.Health is not null && !Traits.Has("1.21"),
+        OffersCheck = ShownRecord is { State: RecordState.Ok } && _batch?.Health is not null && !Traits.Has("old-record"),
     };
 
     private RunRecord? ShownRecord
@@ -174,7 +174,7 @@ internal sealed class ExampleNode(string name)
         // After a pause, a failed check takes the tag as after a run.
         bool isSkipped = batch is { Details.IsForced: false } && HasTag && Version == KeptEntry.LabelOf(batch);
         bool serves = HasTag && Traits.Value("runs-plain") != "fails";
-        bool hasPremise = batch.Plan?.HasPremiseFor(batch.Target!, Info.Name) == true;
+        bool hasPremise = batch.Plan?.HasPremiseFor(batch.Target!, Info.Name) == true && !Traits.Has("ignores-premise");
         if (Traits.Has("always-serves") || (hasPremise && !isSkipped && (serves || _record is null)))
         {
             return Ended(FailureText.Refusal(FailureText.InService));

@@ -30,12 +30,11 @@ public sealed class AwaitedJobTests
     private SimAgent Sender => _cluster.Machines[0].Agent!;
 
     [Theory]
-    [InlineData(24, null)]
-    [InlineData(24, SimRun.ExitFailure)]
-    [InlineData(23, null)]
-    public void A_wait_ends_with_the_job_and_asks_only_its_worker(byte release, string? failure)
+    [InlineData(null)]
+    [InlineData(SimRun.ExitFailure)]
+    public void A_wait_ends_with_the_job_and_asks_only_its_worker(string? failure)
     {
-        Form([Worker, Worker, Worker, Worker, Idle, Idle], new ProgramRelease(1, release, 0));
+        Form([Worker, Worker, Worker, Worker, Idle, Idle]);
         _program = run => run.Failure = failure;
 
         // Further failures in a row would make a worker back off.
@@ -299,15 +298,13 @@ public sealed class AwaitedJobTests
         Assert.Equal(0, heldCount);
     }
 
-    private void Form(List<string> handlers, ProgramRelease? release = null)
+    private void Form(List<string> handlers)
     {
         _cluster.Observers.Add(new Runs(this));
         _cluster.Add();
         foreach (string handler in handlers)
         {
-            Machine machine = _cluster.Add();
-            machine.Handlers.Add(handler);
-            machine.AnnouncedRelease = release ?? ProgramRelease.Current;
+            _cluster.Add().Handlers.Add(handler);
         }
 
         _cluster.Form(_cluster.Machines.Count);

@@ -159,17 +159,7 @@ public sealed class JobBackoffTests
         Assert.InRange(jobs.Sum(static job => job.FailureCount), 3, 15);
     }
 
-    [Fact]
-    public void Beside_a_worker_of_an_earlier_release_the_backlog_keeps_its_first_attempts()
-    {
-        JobScript script = Found(workerCount: 2, retries: 2, lastRelease: new ProgramRelease(1, 21, 0));
-        List<SimJob> jobs = Send(script, 100, fails: true);
-        script.Run(160);
-
-        Assert.InRange(jobs.Count(static job => job.Turns is [{ Agent.Slot: 1 }, ..]), 3, 15);
-    }
-
-    private static JobScript Found(int workerCount, int retries, ProgramRelease? lastRelease = null)
+    private static JobScript Found(int workerCount, int retries)
     {
         JobScript script = new([JobRole.Store, .. Enumerable.Repeat(JobRole.Worker, workerCount)]);
         for (int slot = 1; slot <= workerCount; slot++)
@@ -177,7 +167,6 @@ public sealed class JobBackoffTests
             script.Machine(slot).Retries = new HandlerRetryPolicy(retries, KeepsOrder: false, TimeSpan.Zero);
         }
 
-        script.Machine(workerCount).AnnouncedRelease = lastRelease ?? ProgramRelease.Current;
         return script.Found(workerCount + 1);
     }
 

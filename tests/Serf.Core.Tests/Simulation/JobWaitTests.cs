@@ -104,19 +104,6 @@ public sealed class JobWaitTests
         AssertOnEachNode(static queue => Assert.Equal(HandlerTrouble.None, queue.Workers[0].Trouble));
     }
 
-    [Fact]
-    public void A_member_of_an_earlier_release_is_not_told_of_the_restart()
-    {
-        Form("retries:0", senderRelease: new ProgramRelease(1, 23, 0));
-        _program = Crash;
-
-        Send(1);
-        _cluster.Run(1);
-
-        Assert.Equal(HandlerTrouble.None, SummaryOn(_cluster.Machines[0].Agent!).Workers[0].Trouble);
-        Assert.Equal(HandlerTrouble.Restarting, SummaryOn(_cluster.Machines[1].Agent!).Workers[0].Trouble);
-    }
-
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
@@ -161,10 +148,10 @@ public sealed class JobWaitTests
 
     private static QueueSummary SummaryOn(SimAgent agent) => agent.Host.Serf.Jobs.Summarize(_queue, agent.Now)!;
 
-    private void Form(string options, int workerCount = 1, ProgramRelease? senderRelease = null)
+    private void Form(string options, int workerCount = 1)
     {
         _cluster.Observers.Add(new Runs(this));
-        _cluster.Add().AnnouncedRelease = senderRelease ?? ProgramRelease.Current;
+        _cluster.Add();
         for (int count = 0; count < workerCount; count++)
         {
             _cluster.Add().Handlers.Add($"one:queue,{options}=work");

@@ -90,16 +90,6 @@ public sealed class SignedJobTests
     }
 
     [Fact]
-    public void A_renewal_fails_if_no_worker_knows_it()
-    {
-        _worker.AnnouncedRelease = new(1, 21, 0);
-        UserEvent job = FailedJob();
-        _jobs.PassDays(3);
-
-        Assert.Contains("needs release 1.22", _jobs.Retry(_sender, job), StringComparison.Ordinal);
-    }
-
-    [Fact]
     public void The_retry_of_an_unsigned_job_fails()
     {
         FailedJob();

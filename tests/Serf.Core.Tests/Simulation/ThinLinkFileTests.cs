@@ -149,27 +149,10 @@ public sealed class ThinLinkFileTests
         Assert.InRange(uplink.CarriedSize - before, 1, Size * 2 / 3);
     }
 
-    [Theory]
-    [InlineData(0)]
-    [InlineData(1)]
-    public void A_member_of_release_1_18_takes_part_with_whole_pieces(int slot)
-    {
-        Found(seed: 1, count: 2, earlierSlot: slot);
-        Shape(Machines[0], 8 * Thin);
-
-        Send(600_000);
-
-        Assert.InRange(SecondsUntilDone(Machines), 0, 3 * 600_000 / (8 * Thin));
-    }
-
-    private void Found(ulong seed, int count, int earlierSlot = -1)
+    private void Found(ulong seed, int count)
     {
         _world = new FileWorld(seed, []);
-        _world.Found(1 + count, machine =>
-        {
-            machine.AnnouncedRelease = machine.Slot == earlierSlot ? new(1, 18, 0) : machine.AnnouncedRelease;
-            return machine.Slot == 0 ? 0 : 1;
-        });
+        _world.Found(1 + count, static machine => machine.Slot == 0 ? 0 : 1);
     }
 
     /// <returns>The direction away from the machine.</returns>

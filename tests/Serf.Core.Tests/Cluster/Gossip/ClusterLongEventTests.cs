@@ -202,9 +202,8 @@ public sealed class ClusterLongEventTests
     }
 
     [Theory]
-    [InlineData("1.12.33")]
-    [InlineData("1.18.0")]
-    public void An_earlier_release_gets_each_event_as_a_message_of_its_own(string release)
+    [InlineData("1.23.0")]
+    public void An_outdated_member_gets_each_event_as_a_message_of_its_own(string release)
     {
         ClusterWorld world = new(9);
         SerfHost sender = world.Add("n0", Long);

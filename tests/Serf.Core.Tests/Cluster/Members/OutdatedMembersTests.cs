@@ -13,14 +13,15 @@ using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Members;
 
-/// <summary>Here a member only announces release 1.12. <c>make upgrade-test</c> runs the real program.</summary>
+/// <summary>Here a member only announces an old release. <c>make upgrade-test</c> runs the real program.</summary>
 public sealed class OutdatedMembersTests
 {
     private const byte VoterKind = 3;
     private const byte NoVoterKind = 4;
 
     private const string Obstacle =
-        "until n2 is upgraded from Serf.Native 1.12, or stopped and removed with 'serf force-leave n2'";
+        "until n2 has Serf.Native 1.24 or later, or is stopped and removed with 'serf force-leave n2'. "
+        + "Upgrade through 1.24, or stop all nodes and upgrade them together";
 
     private static readonly ByteString _queue = ByteString.FromText("queue");
 
@@ -39,16 +40,18 @@ public sealed class OutdatedMembersTests
     private SerfNode Node => _worker.Agent!.Host.Serf;
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void Keys_and_jobs_wait_for_the_upgrade(bool hasVoters)
+    [InlineData(false, 12)]
+    [InlineData(true, 12)]
+    [InlineData(false, 23)]
+    [InlineData(true, 23)]
+    public void Keys_and_jobs_wait_for_the_upgrade(bool hasVoters, byte minor)
     {
         if (hasVoters)
         {
             StartAll();
         }
 
-        Machine old = AddOld(_cluster.Add());
+        Machine old = AddOld(_cluster.Add(), minor);
         EventId job = SendJob();
 
         Assert.Equal($"'serf once' is paused {Obstacle}", Call("key"));
@@ -56,7 +59,7 @@ public sealed class OutdatedMembersTests
         Assert.Equal($"no job can be cancelled {Obstacle}", Node.Jobs.Cancel(job, _cluster.World.Now));
         Assert.All(_cluster.Machines[..2], one => Assert.Equal(Obstacle, one.Agent!.Host.Serf.Jobs.PauseOf(_cluster.World.Now)));
         Assert.Empty(_worker.Runs);
-        Assert.Single(_log, line => line.Contains("1.12", StringComparison.Ordinal));
+        Assert.Single(_log, line => line.Contains("1.24", StringComparison.Ordinal));
 
         old.Kill();
         old.AnnouncedRelease = ProgramRelease.Current;
@@ -74,7 +77,7 @@ public sealed class OutdatedMembersTests
 
         Assert.Equal("Won", Call("key"));
         Assert.Single(_worker.Runs);
-        Assert.DoesNotContain(_log, line => line.Contains("1.12", StringComparison.Ordinal));
+        Assert.DoesNotContain(_log, line => line.Contains("1.24", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -152,7 +155,7 @@ public sealed class OutdatedMembersTests
         _worker.Join([other]);
         _cluster.Run(20);
 
-        Assert.Contains("until n1 is upgraded", Call("key"), StringComparison.Ordinal);
+        Assert.Contains("until n1 has Serf.Native 1.24", Call("key"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -167,7 +170,7 @@ public sealed class OutdatedMembersTests
         _ = SendJob();
 
         Assert.Empty(_worker.Runs);
-        Assert.Contains("until n1 is upgraded", Call("key"), StringComparison.Ordinal);
+        Assert.Contains("until n1 has Serf.Native 1.24", Call("key"), StringComparison.Ordinal);
         Assert.Equal([failed.Name], Node.Absent.Listed(_cluster.World.Now));
 
         _worker.Remove(peer, prune: false);
@@ -234,9 +237,10 @@ public sealed class OutdatedMembersTests
         _worker.Votes.Content = file.Written.ToArray();
     }
 
-    private Machine AddOld(Machine machine)
+    private Machine AddOld(Machine machine, byte minor = 12)
     {
-        (machine.AnnouncedRelease, machine.Lifetime) = (new(1, 12, 33), NodeLifetime.Unspecified);
+        machine.AnnouncedRelease = new(1, minor, 0);
+        machine.Lifetime = minor == 12 ? NodeLifetime.Unspecified : NodeLifetime.Lasting;
         StartAll();
         return machine;
     }

@@ -304,36 +304,6 @@ public sealed class VoterLifetimeTests
         Assert.Equal("n1", $"{Assert.Single(server.Agent!.Votes!.Voters)}");
     }
 
-    // Release 1.18 would propose to remove a server that has only stopped.
-    [Fact]
-    public void Lasting_voters_ignore_the_proposals_of_release_1_18()
-    {
-        _cluster.Add().AnnouncedRelease = new(1, 18, 0);
-        _ = Form(2);
-        List<string> proposers = [];
-        _cluster.World.Log = (host, _, text) =>
-            proposers.AddRange(text.Contains("the voters change", StringComparison.Ordinal) ? [$"{host.Name}"] : []);
-
-        Machine[] all = Form(1);
-
-        Assert.Equal("n0, n1, n2, n3", $"{all[0].Set}");
-        Assert.DoesNotContain("n0", proposers);
-        Assert.NotEmpty(proposers);
-    }
-
-    [Fact]
-    public void Ephemeral_voters_stay_while_release_1_18_would_add_them_again()
-    {
-        Machine earlier = _cluster.Add();
-        (earlier.AnnouncedRelease, earlier.Lifetime) = (new(1, 18, 0), NodeLifetime.Ephemeral);
-        _ = Form(1, NodeLifetime.Ephemeral);
-
-        Machine server = Form(1)[^1];
-        _cluster.Run(60);
-
-        Assert.Equal("n0, n1, n2", $"{server.Set}");
-    }
-
     [Fact]
     public void A_blocked_node_names_the_missing_voters_also_after_its_restart()
     {

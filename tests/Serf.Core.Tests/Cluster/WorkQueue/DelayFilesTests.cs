@@ -118,7 +118,7 @@ public sealed class DelayFilesTests
     public void The_sender_warns_without_a_holder_and_a_later_member_becomes_one()
     {
         _mail.Worker.Lifetime = NodeLifetime.Ephemeral;
-        _mail.Third.AnnouncedRelease = new ProgramRelease(1, 23, 0);
+        _mail.Third.Lifetime = NodeLifetime.Ephemeral;
         _mail.Form();
         SentFiles files = Upload(1000);
         SentJob job = _mail.Send(_mail.Order(With(files, Target(500))));

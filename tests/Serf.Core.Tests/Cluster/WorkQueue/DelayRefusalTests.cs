@@ -15,8 +15,6 @@ namespace Serf.Core.Tests.Cluster.WorkQueue;
 /// <summary>A job with a delay never runs at once by mistake (<c>docs/protocol/queue.md#sending</c>).</summary>
 public sealed class DelayRefusalTests
 {
-    private static readonly ProgramRelease _earlier = new(1, 23, 0);
-
     private readonly DelayScenario _mail = new();
 
     [Theory]
@@ -38,14 +36,6 @@ public sealed class DelayRefusalTests
     }
 
     [Fact]
-    public void A_queue_with_only_earlier_workers_is_refused()
-    {
-        _mail.Worker.AnnouncedRelease = _earlier;
-
-        AssertRefused($"need Serf.Native 1.24, and '{_mail.Worker.Name}' runs 1.23.0");
-    }
-
-    [Fact]
     public void A_cluster_with_the_original_is_refused()
     {
         _mail.Third.AnnouncedRelease = default;
@@ -59,36 +49,6 @@ public sealed class DelayRefusalTests
         _mail.Form();
 
         Assert.EndsWith("expires before its time", _mail.TrySend(_mail.Signed(60, TimeSpan.FromSeconds(59))).Rejection?.Text);
-    }
-
-    [Fact]
-    public void An_earlier_member_brings_a_warning()
-    {
-        _mail.Third.AnnouncedRelease = _earlier;
-        _mail.Form();
-
-        SentJob job = _mail.Send(10);
-
-        Assert.StartsWith($"'{_mail.Third.Name}' runs 1.23.0, which never runs delayed jobs", job.Receipt.Warning);
-        _mail.AssertPunctual(job);
-    }
-
-    [Fact]
-    public void A_failed_job_is_not_left_to_an_earlier_worker()
-    {
-        _mail.Third.AnnouncedRelease = _earlier;
-        _mail.Third.Handlers.Add("one:mail=work");
-        _mail.Program = static run => run.Failure = run.Invocation.Attempt == 1 ? SimRun.ExitFailure : null;
-        _mail.Form();
-        SentJob job = _mail.Send(10);
-
-        // The machine has today's code, so it must be kept from the job in another way.
-        _mail.Third.ProcessCountMax = 0;
-        _mail.Third.Agent!.Reload();
-        _mail.Run(20);
-
-        Assert.Equal([10, 11], _mail.StartsOf(job).Select(Math.Floor));
-        Assert.Empty(_mail.Third.Runs);
     }
 
     [Fact]

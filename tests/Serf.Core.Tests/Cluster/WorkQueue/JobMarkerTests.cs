@@ -16,15 +16,14 @@ public sealed class JobMarkerTests
     private static readonly ByteString _name = ByteString.FromText("queue");
 
     [Theory]
-    [InlineData("one:queue=work", "1.19.0", true)]
-    [InlineData("one:queue=work", "1.18.0", true)]
-    [InlineData("one:queue=work", "1.12.33", true)]
+    [InlineData("one:queue=work", "1.24.0", true)]
+    [InlineData("one:queue=work", "1.23.0", true)]
     [InlineData("one:queue=work", "1.1.0", false)]
     [InlineData("one:queue=work", "", false)]
-    [InlineData("user:other=work", "1.19.0", true)]
-    [InlineData("user:other=work", "1.18.0", false)]
-    [InlineData("user:queue=work", "1.19.0", false)]
-    [InlineData("work", "1.19.0", false)]
+    [InlineData("user:other=work", "1.24.0", true)]
+    [InlineData("user:other=work", "", false)]
+    [InlineData("user:queue=work", "1.24.0", false)]
+    [InlineData("work", "1.24.0", false)]
     public void Only_an_event_that_may_be_a_job_is_marked_and_only_if_no_member_minds(string handler, string release, bool isMarked)
     {
         ClusterWorld world = Cluster(handler, ProgramRelease.Parse(release));
@@ -51,24 +50,19 @@ public sealed class JobMarkerTests
     }
 
     [Theory]
-    [InlineData(0, "1.18.0", true)]
-    [InlineData(7, "1.18.0", true)]
-    [InlineData(8, "1.18.0", false)]
-    [InlineData(8, "1.19.0", true)]
-    public void A_target_selects_the_same_nodes_in_all_releases(int filterCount, string release, bool isMarked)
+    [InlineData(0)]
+    [InlineData(8)]
+    public void The_mark_changes_no_target(int filterCount)
     {
-        ClusterWorld world = Cluster("one:queue=work", ProgramRelease.Parse(release));
+        ClusterWorld world = Cluster("one:queue=work", ProgramRelease.Current);
         EventTarget target = new([world.Hosts[0].Serf.Name], SerfHost.TagsOf([.. Enumerable.Range(0, filterCount).Select(static n => ($"t{n}", ""))]));
         ByteString wireName = target.AddTo(_name);
 
         UserEvent received = Send(world, wireName, []);
 
-        Assert.Equal((isMarked, wireName), (received.WireName != wireName, received.MergeName));
-        if (release == "1.18.0")
-        {
-            EventTarget seenByEarlier = EventTarget.In(received.WireName);
-            Assert.Equal([true, false, false], world.Hosts.Select(host => seenByEarlier.Selects(host.Serf.Name, Tags.Empty)));
-        }
+        Assert.NotEqual(wireName, received.WireName);
+        Assert.Equal(wireName, received.MergeName);
+        Assert.Equal([true, false, false], world.Hosts.Select(host => received.Target!.Selects(host.Serf.Name, Tags.Empty)));
     }
 
     [Fact]
@@ -153,9 +147,8 @@ public sealed class JobMarkerTests
     }
 
     [Theory]
-    [InlineData("1.19.0", 100, true)]
-    [InlineData("1.18.0", 100, true)]
-    [InlineData("1.19.0", 9_100, false)]
+    [InlineData("1.24.0", 100, true)]
+    [InlineData("1.24.0", 9_100, false)]
     [InlineData("", 100, false)]
     public void A_trace_changes_nothing_else_and_is_dropped_if_it_would(string release, int size, bool isKept)
     {
