@@ -7,8 +7,7 @@ namespace Serf.Cluster;
 
 /// <summary>
 /// What a batch tells the nodes about its rollout (<c>docs/protocol/rollouts.md#batches</c>). Like
-/// <see cref="RolloutMark"/> it is a filter that matches anything: a signature covers it, and earlier releases run the
-/// batch without it.
+/// <see cref="RolloutMark"/> it is a filter that matches anything, so a signature covers it.
 /// </summary>
 /// <param name="NodeCount">The nodes that the rollout is for.</param>
 /// <param name="Health">Null if the end of the run decides.</param>

@@ -9,7 +9,7 @@ internal static class BeforeFilter
 {
     private static ReadOnlySpan<byte> Prefix => "serf-before."u8;
 
-    // Earlier releases read only the filter's key, and match this expression like the usual one.
+    // It matches a missing tag, like the usual expression.
     private static ReadOnlySpan<byte> Overlap => ".?"u8;
 
     /// <param name="overlaps">The deploy waits for no other, and neither does its command on the node.</param>

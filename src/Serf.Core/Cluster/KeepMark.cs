@@ -30,7 +30,7 @@ internal sealed record KeepMark(KeepStep Step, ulong Serial)
 {
     public const int SerialSize = 6;
 
-    /// <summary>The names that can be kept at a time. The tables of releases 1.19 and 1.20 have room for 64.</summary>
+    /// <summary>The names that can be kept at a time. A table has room for 64, with the deleted ones.</summary>
     public const int NameCountMax = 60;
 
     /// <summary>Those of them that can be events, for which a handler's progress must have room.</summary>

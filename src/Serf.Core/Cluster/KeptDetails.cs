@@ -20,7 +20,7 @@ internal sealed record KeptDetails
     private const ulong RollbackFlag = 1;
     private const ulong ForcedFlag = 2;
 
-    // Release 1.20 refuses another flag or field. It reads these zeros as a part of the batch size, and repeats them.
+    // The option travels as zeros before the batch size. Signed records have it in this form.
     private const string NoSpareCopiesPrefix = "00000";
 
     public static ByteString TagName { get; } = ByteString.FromText("\0kept");

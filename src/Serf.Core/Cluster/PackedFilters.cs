@@ -13,7 +13,7 @@ internal static class PackedFilters
     // A thousand names of the greatest length. It bounds what a peer can make this node unpack.
     private const int SizeMax = 130_000;
 
-    // Not UTF-8, so that earlier releases cannot compile the value as an expression, and select no node.
+    // Not UTF-8, so that the value is no valid expression.
     private const byte Marker = 0xFF;
 
     public static ByteString TagName { get; } = ByteString.FromText("\0more");

@@ -55,7 +55,7 @@ internal sealed record RemoteCommand(int TimeoutSeconds, string Excluded = "")
         return false;
     }
 
-    // Earlier releases take the value for an expression, which must not match a missing tag.
+    // The value has the place of an expression, which must not match a missing tag.
     private static bool AreKeys(string text) =>
         Array.TrueForAll(text.ToCharArray(), static one => char.IsAsciiLetterOrDigit(one) || one is '-' or '_');
 }

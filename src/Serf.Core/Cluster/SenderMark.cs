@@ -6,7 +6,7 @@ namespace Serf.Cluster;
 /// <summary>
 /// The end of a job's name on the wire, which gives equal jobs of different senders different IDs
 /// (<c>docs/protocol/queue.md#equal-jobs</c>). It is part of the name because all releases compute the ID from name
-/// and payload. To an earlier release it is the last filter of an <see cref="EventTarget"/>, and every node matches it.
+/// and payload. It has the form of the last filter of an <see cref="EventTarget"/>, and every node matches it.
 /// </summary>
 internal readonly struct SenderMark
 {
@@ -31,7 +31,7 @@ internal readonly struct SenderMark
     // The length of the tag, and its first bytes.
     private static ReadOnlySpan<byte> Start => [2 + RandomSize, 0x00, (byte)'#'];
 
-    // Earlier releases print the tag.
+    // The tag is printable.
     private static ReadOnlySpan<byte> Digits => "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ-_"u8;
 
     // The separator, and an empty list of nodes.

@@ -70,7 +70,7 @@ internal sealed class Rivals(RolloutOptions options, FleetSurvey survey, ulong n
     }
 
     /// <summary>
-    /// A node that is down, or has an earlier release, shows no record. The others know the newest event that was not
+    /// A node that is down shows no record. The others know the newest event that was not
     /// for them, and the agent can tell whether that selects such a node.
     /// </summary>
     /// <param name="matters">Whether an event would be a conflict.</param>
@@ -161,7 +161,7 @@ internal sealed class Rivals(RolloutOptions options, FleetSurvey survey, ulong n
     private static bool MayHaveRun(EventReport report) => report.IsCounted
         && !(report.Results.Count > 0 && report.LastResults.TrueForAll(static result => result.Kind.IsRefusal));
 
-    // Two deploys may differ only by their labels, which a record shows from release 1.22 on.
+    // Two deploys may differ only by their labels, which a record lacks if 1.21 has stored it.
     private bool IsOtherVersion(string node, RunMark last) =>
         options.Target.IsDeploy && survey.Records[node].Version is not 0 and ulong version
             ? version != ContentHash.OfVersion(options.Version)

@@ -62,9 +62,6 @@ internal sealed record SentBatch(EventId Id, Instant At, RpcMember Member, Servi
 {
     /// <summary>The event whose run or check had not ended there by the last survey; null for none.</summary>
     public EventId? Behind { get; init; }
-
-    /// <summary>The server refuses it unless it is out of service; see <see cref="BatchPlan.Premise"/>.</summary>
-    public bool HasPremise { get; init; }
 }
 
 /// <summary>All that a rollout knows of one server. <see cref="BatchRule"/> decides from these records.</summary>

@@ -79,7 +79,7 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
             return answer.Version == ContentHash.OfVersion(_version);
         }
 
-        // Before release 1.22, only the tag has the label, and a node that has failed has no tag.
+        // A record that 1.21 has stored lacks the label. The tag has it, unless the node has failed.
         bool showsOther = options.Target.IsDeploy && TagOf(node).Length > 0 && !ShowsTag(node);
         return last.Mark.Content == options.Content && !showsOther;
     }
@@ -262,12 +262,6 @@ internal sealed class ServiceReview(RolloutOptions options, MemberSelection sele
         if (server.Service is Service.Taken or Service.OutOfService && server.TakesPart)
         {
             return (server.Service, server.TakenAt);
-        }
-
-        bool isAlive = MemberSelection.IsAlive(member);
-        if (isAlive && !FleetSurvey.KeepsRecords(member))
-        {
-            return (server.IsUnhealthy ? Service.OutOfService : Service.Serving, 0);
         }
 
         if (_earlierBatches?.GetValueOrDefault(server.Name) is not { } earlier)

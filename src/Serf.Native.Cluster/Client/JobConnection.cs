@@ -73,7 +73,7 @@ internal sealed class JobConnection(
         }
     }
 
-    /// <summary>Gives back the jobs whose handlers still run. Release 1.19 counts a disconnect as a crash.</summary>
+    /// <summary>Gives back the jobs whose handlers still run.</summary>
     public void Release()
     {
         lock (_lock)

@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.Members;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Jobs;
 using Xunit;

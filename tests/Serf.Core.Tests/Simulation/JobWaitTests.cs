@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.Members;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Agents;

@@ -57,7 +57,7 @@ public sealed class EventBatchTests : IAsyncDisposable
         }
 
         _connection.Close();
-        await ConnectAsync(WorkRequest.Version2);
+        await ConnectAsync();
 
         Assert.Equal("3", await NextAsync());
         await FinishAsync(passedCount: 0);
@@ -81,16 +81,12 @@ public sealed class EventBatchTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_client_of_release_1_20_gets_single_events_the_retries_of_the_agent_and_its_backlog()
+    public async Task A_handler_without_the_version_is_refused()
     {
-        Assert.Equal("1", await StartAsync(version: 0));
-        await FinishAsync(passedCount: 0, failure: "bad");
-        Assert.Equal("1", await NextAsync());
+        await File.WriteAllTextAsync(_agent.Folder + "/serf.json", "{}");
+        await StartAgentAsync();
 
-        await _connection.Call(RpcCommands.Stop, new(_sequence));
-        await FinishAsync(passedCount: 0);
-
-        Assert.Equal("2", await NextAsync());
+        Assert.Contains("needs Version 2", await ConnectAsync(version: 0), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -111,12 +107,11 @@ public sealed class EventBatchTests : IAsyncDisposable
         _agent.StartAsync($"-event-store={_agent.Folder}/store", $"-config-file={_agent.Folder}/serf.json");
 
     /// <returns>The first record after five events have waited.</returns>
-    private async Task<string> StartAsync(
-        int version = WorkRequest.Version2, string settings = """{"handler_retries": 1}""")
+    private async Task<string> StartAsync(string settings = """{"handler_retries": 1}""")
     {
         await File.WriteAllTextAsync(_agent.Folder + "/serf.json", settings);
         await StartAgentAsync();
-        await ConnectAsync(version);
+        await ConnectAsync();
         ISerfCluster sender = await _fixture.ConnectAsync(new() { Address = _agent.RpcAddress });
         await sender.PublishAsync("config", "0");
         await NextAsync();
@@ -129,7 +124,8 @@ public sealed class EventBatchTests : IAsyncDisposable
         return await NextAsync();
     }
 
-    private async Task ConnectAsync(int version)
+    /// <returns>The refusal; empty for none.</returns>
+    private async Task<string> ConnectAsync(int version = WorkRequest.Version2)
     {
         _connection = await AgentSearch.Of(_agent.RpcAddress)
             .ConnectAsync("", TimeSpan.FromMinutes(1), CancellationToken.None);
@@ -138,6 +134,7 @@ public sealed class EventBatchTests : IAsyncDisposable
             new() { Events = "user:config", Handler = "raw", Instance = 1, Version = version },
             body => _records.Writer.TryWrite(AgentConnection.Read<WorkRecord>(body)));
         _sequence = reply.Sequence;
+        return reply.Error;
     }
 
     /// <returns>The payloads of the next batch, or the type of another record.</returns>

@@ -63,9 +63,6 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
 
     public Func<EventRequest, EventId> IdOf { get; set; } = static _ => new(5, 6);
 
-    /// <summary>Does not know the field <c>Chained</c>, like an earlier release.</summary>
-    public bool IgnoresChains { get; set; }
-
     /// <summary>The records of a query. A name alone is an ack, a name with a payload is an answer.</summary>
     public List<(string Name, byte[]? Payload)> Answers { get; } = [];
 
@@ -332,11 +329,6 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
                     if (DropsMemberRequests && buffer.AsSpan(0, size).IndexOf("members"u8) >= 0)
                     {
                         break;
-                    }
-
-                    while (IgnoresChains && buffer.AsSpan(0, size).IndexOf("Chained"u8) is >= 0 and int at)
-                    {
-                        buffer[at] = (byte)'X';
                     }
 
                     session.Receive(buffer.AsSpan(0, size), default);

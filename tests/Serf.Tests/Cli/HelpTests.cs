@@ -16,10 +16,6 @@ public sealed class HelpTests
     // Their help shows the flag -help, which all commands have.
     private static readonly string[] _flagless = ["completion", "dial-stdio", "settings"];
 
-    // These only repeat "serf rollback".
-    private static readonly string[] _hiddenOfKept =
-        ["rollback", "batch", "pause", "failures", "dry-run", "expect", "expires", "force", "wait"];
-
     public static TheoryData<string> Names => [.. Program.Commands.Select(entry => entry.Name)];
 
     [Fact]
@@ -59,7 +55,6 @@ public sealed class HelpTests
         List<HelpOption> options = HelpOption.Read(command.Help);
 
         IEnumerable<string> flags = _flagless.Contains(name) ? ["help"] : command.Flags.Names;
-        flags = name == "kept" ? flags.Except(_hiddenOfKept) : flags;
         Assert.Equal(flags.Order(StringComparer.Ordinal), options.Select(option => option.Name).Order(StringComparer.Ordinal));
         // The help of the agent leaves out defaults that are empty, zero or false.
         Assert.All(name == "agent" ? [] : options, option =>
@@ -71,13 +66,6 @@ public sealed class HelpTests
     [Fact]
     public void Event_begins_with_the_flags_of_the_original() => Assert.Equal(
         ["coalesce", "rpc-addr", "rpc-auth"], HelpOption.Read(Create("event").Help).Take(3).Select(option => option.Name));
-
-    [Fact]
-    public void Kept_still_has_the_flags_that_its_help_leaves_to_rollback()
-    {
-        Assert.Empty(_hiddenOfKept.Except(Create("kept").Flags.Names));
-        Assert.Equal(["rollback"], _hiddenOfKept.Except(Create("rollback").Flags.Names));
-    }
 
     [Theory]
     [MemberData(nameof(Names))]

@@ -7,8 +7,7 @@ namespace Serf.Cluster.Files;
 /// <param name="store">Null if the node keeps no files.</param>
 internal sealed class FileUploads(FileStore? store)
 {
-    /// <summary>Releases before 1.19 also say this to an empty manifest.</summary>
-    public const string InvalidManifest = "invalid manifest";
+    private const string InvalidManifest = "invalid manifest";
 
     // An upload keeps its room this long after its last piece. A client may be asked for a passphrase meanwhile.
     private static readonly TimeSpan _idleTime = TimeSpan.FromMinutes(1);

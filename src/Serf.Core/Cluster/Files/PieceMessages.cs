@@ -23,7 +23,7 @@ internal enum PieceStatus : byte
 /// <summary>Asks a member for one piece of the files with an ID (<c>docs/protocol/files.md#messages</c>).</summary>
 /// <param name="Insists">No other member has helped for a while, so the origin sends beyond its share.</param>
 /// <param name="Wanted">Bit <c>i</c> stands for piece <c>Lane + 8 i</c>. Empty for the manifest.</param>
-/// <param name="PartSize">The most bytes of the piece that are wanted; 0 for all, as release 1.18 sends.</param>
+/// <param name="PartSize">The most bytes of the piece that are wanted; 0 for all.</param>
 /// <param name="Start">The bytes of the piece that the requester has.</param>
 internal sealed record PieceRequest(
     ByteString Id, bool Insists, int Lane, byte[] Wanted, int PartSize = 0, int Start = 0)

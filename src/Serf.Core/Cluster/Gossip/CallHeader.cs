@@ -19,7 +19,7 @@ internal sealed record CallHeader(TimeSpan RoundTrip, int PieceSize, List<ulong>
 
     private const int RoundTripMillisecondsMax = 60_000;
 
-    /// <summary>Stands for the header of a request that has none.</summary>
+    /// <summary>For a request that is no call, or wants nothing special.</summary>
     public static CallHeader Plain { get; } = new(TimeSpan.Zero, Limits.StorePieceSize, []);
 
     /// <returns>Null if the message is damaged.</returns>

@@ -76,7 +76,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// <summary>Its events wait for an application that is not connected.</summary>
     public bool IsAbsent => Application is { Client: null };
 
-    /// <summary>The agent's settings do not apply. The packages of 1.20 name no options, and rely on them.</summary>
+    /// <summary>The agent's settings do not apply.</summary>
     public bool HasOwnOptions => Application is { Defaults.Retries: not null };
 
     /// <summary>The outcome of the last run, <c>ok</c> or the reason of its failure; empty before the

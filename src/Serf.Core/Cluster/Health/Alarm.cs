@@ -26,7 +26,7 @@ internal sealed record Alarm(string Kind, string Name, string Text, string Reaso
     public const string Unavailable = "unavailable";
     public const string Voters = "voters";
 
-    /// <summary>What ends it. Empty from an earlier release, and for a notice that asks for nothing.</summary>
+    /// <summary>What ends it. Empty for a notice that asks for nothing.</summary>
     public string Remedy { get; init; } = "";
 
     public bool IsOfQueue => Kind is QueueFailed or QueueFailing or QueueWaiting;

@@ -9,7 +9,7 @@ namespace Serf.Cluster.Health;
 /// <param name="Key">See <see cref="RecordProbe.KeyOf"/>.</param>
 /// <param name="Content">See <see cref="RunMark.Content"/>.</param>
 /// <param name="Filters">Its tag filters, as <see cref="EventTarget.Bytes"/>.</param>
-/// <param name="NodeCount">The nodes that it is for; 0 if its batches do not tell, as before release 1.20.</param>
+/// <param name="NodeCount">The nodes that it is for; 0 if its batches do not tell.</param>
 internal sealed record RolloutProgress(
     ByteString Key, EventId Rollout, ulong Content, ByteString Filters, int NodeCount)
 {

@@ -40,7 +40,7 @@ internal sealed class VersionAlarms(
             return true;
         }
 
-        // The clients of earlier releases hold no claim.
+        // A client holds no claim while its agent restarts.
         return status.IsUnfinished && _trial is null && summaries.Keys.Any(HasRecentBatch);
     }
 

@@ -128,7 +128,7 @@ internal sealed record KeptStatus(
             return kept;
         }
 
-        // A canary, or a rollout from an earlier release. Of that, only the content tells whether it is a rollback.
+        // A canary, or a rollout that 1.19 has stored. Of that, only the content tells whether it is a rollback.
         if (entry.BegunContent != 0)
         {
             bool isRollback = entry is { IsUnfinished: true, Before: not null }

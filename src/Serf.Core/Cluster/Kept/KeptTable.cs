@@ -9,12 +9,12 @@ namespace Serf.Cluster.Kept;
 /// <summary>The records of kept events, and their file (<c>docs/protocol/kept.md#table</c>).</summary>
 internal sealed class KeptTable
 {
-    /// <summary>Names, with the deleted ones. With more, its sum would differ from that of 1.20.</summary>
+    /// <summary>Names, with the deleted ones. With more, its sum would differ from that of 1.24.</summary>
     public const int EntryCountMax = 64;
 
     public const string FileName = "kept";
 
-    // Releases 1.19 and 1.20 take a longer list for damage, so the other records follow in a list that they skip.
+    // The stored format has no longer first list, so the other records follow in a second one.
     private const int FirstListCountMax = 2 * EntryCountMax;
 
     // The versions, a deletion and two attempts of each name.

@@ -26,7 +26,7 @@ internal sealed class ClusterMember(ByteString name)
 
     public ProgramRelease Release { get; private set; }
 
-    /// <summary>Releases before 1.19 read a member's release only if its metadata has the eager flag.</summary>
+    /// <summary>Its metadata has the eager flag, without which release 1.24 shares no work with it.</summary>
     public bool IsReleaseSeenByAll { get; private set; }
 
     /// <summary>
@@ -35,7 +35,7 @@ internal sealed class ClusterMember(ByteString name)
     /// </summary>
     public bool SharesWork => IsReleaseSeenByAll && Release.IsSupported;
 
-    /// <summary>It does both with the members of release 1.12 instead, if it has an event store.</summary>
+    /// <summary>It does both by the rules of a release before 1.24, if it has an event store.</summary>
     public bool WorksApart => IsReleaseSeenByAll && Release.WorksApart;
 
     public MemberStatus Status { get; private set; }

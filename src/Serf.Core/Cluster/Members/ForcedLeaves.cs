@@ -26,7 +26,7 @@ internal sealed class ForcedLeaves(NodeContext node)
     public static ReadOnlySpan<byte> Shortened(ReadOnlySpan<byte> sender) =>
         sender[..Math.Min(sender.Length, Limits.RecordedQueryTextSizeMax)];
 
-    /// <summary>Originals and earlier releases name no sender. But no node prunes itself unless it was told.</summary>
+    /// <summary>Originals name no sender. But no node prunes itself unless it was told.</summary>
     public static bool IsForced(in LeaveIntent intent) => !intent.Sender.IsEmpty || intent.Prune;
 
     /// <param name="intent">Any leave, also an outdated one: its refutation may have arrived first.</param>

@@ -64,7 +64,7 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
     }
 
     /// <summary>Reads up to the first damaged or oversized entry.</summary>
-    /// <remarks>Earlier releases send no ages or no addresses.</remarks>
+    /// <remarks>The ages or the addresses may be missing.</remarks>
     /// <param name="agesEnd">The instant up to which the peer has counted the ages.</param>
     public static List<Report> Read(in SerfPushPullView state, Instant agesEnd)
     {

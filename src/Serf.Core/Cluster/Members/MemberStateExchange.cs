@@ -155,7 +155,7 @@ internal sealed class MemberStateExchange(
         }
     }
 
-    // Tells a stop from other leaves. A release before 1.19 describes a stopped member as lasting and left.
+    // Tells a stop from other leaves. A report describes a stopped member as lasting and left.
     private GoneMember.Report Review(GoneMember.Report report)
     {
         if (report.Gone.Lifetime != NodeLifetime.Lasting || !_leftTimes.TryGetValue(report.Name, out ulong time))

@@ -133,7 +133,7 @@ internal sealed class Removals(NodeContext node)
 
     public void WriteSums(ByteBuffer output) => _sums.Write(output);
 
-    /// <param name="source">A peer's sums. Earlier releases send none.</param>
+    /// <param name="source">A peer's sums, if it has sent any.</param>
     /// <returns>A bit for each bucket in which the peer has other removals.</returns>
     public ulong Differing(ReadOnlySpan<byte> source)
     {

@@ -79,7 +79,7 @@ internal sealed class OnceResults
             Jobs.Remove(job.Name);
         }
 
-        // Members with an earlier release keep the failure, and only a success overrules them.
+        // Members that miss the order keep the failure, and only a success overrules them.
         if (EndOf(order.Name, now) is { Failure.Length: > 0 } end && !IsLater(end.At))
         {
             Ends.Add(end with { At = Math.Max(order.At, end.At + 1), Failure = "" }, now);

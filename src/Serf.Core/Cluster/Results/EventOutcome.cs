@@ -228,8 +228,7 @@ internal sealed class EventOutcome(Expectation expectation)
         return expectation.IsOfLiving || _ephemeral.Contains(node);
     }
 
-    // The success of other handlers says nothing about the job. Agents before 1.18 do not mark the report
-    // of the node that ran it.
+    // The success of other handlers says nothing about the job. If no report is marked as that of the job, any may be.
     private OutcomeVerdict? JobVerdict(List<EventReport> living)
     {
         if (!_isJob)

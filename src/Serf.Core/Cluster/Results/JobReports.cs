@@ -73,7 +73,7 @@ internal sealed class JobReports(SerfNode node, IHostClock clock)
             return false;
         }
 
-        // Without an end, a release before 1.18 has given up the job, and only this node retries it.
+        // Without an end, the job was given up before release 1.18, and only this node retries it.
         return last.IsSuccess || Jobs.FindEnd(id) is null or { Outcome: JobOutcome.Expired };
     }
 

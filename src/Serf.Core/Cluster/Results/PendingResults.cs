@@ -314,7 +314,7 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
             return;
         }
 
-        // In a large cluster a round costs more, and is needed only for lost packets and earlier releases.
+        // In a large cluster a round costs more, and is needed only for lost packets.
         TimeSpan least = TimeSpan.FromMilliseconds(_reports.Count);
         ScheduleRepeat(Instant.Max(now + least, now + delay));
     }

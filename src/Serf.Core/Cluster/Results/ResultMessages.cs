@@ -108,7 +108,7 @@ internal sealed class ResultResponse(ulong token, EventReport report, int output
             output.WriteByte(HasRunJob);
         }
 
-        // Earlier releases take an empty name for none.
+        // An empty name stands for none.
         string name = report.State == RunState.Waiting ? report.Unfinished : report.Nearest;
         bool hasNearest = name.Length > 0 || report.NeverReceives;
         int flags = (report.KeepsEvents ? KeepsEvents : 0) | (report.IsJob ? IsJob : 0)

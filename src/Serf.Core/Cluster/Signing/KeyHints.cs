@@ -16,7 +16,7 @@ internal static class KeyHints
     // The text travels with every claim and state exchange about the node.
     private const int SizeMax = 256;
 
-    // Stands for the keys of an open name. Releases before 1.23 then take the whole text for unknown.
+    // Stands for the keys of an open name.
     private const string Open = "-";
 
     /// <returns>Null if the text would be too long, or a name does not suit it.</returns>

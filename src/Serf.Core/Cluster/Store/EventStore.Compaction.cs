@@ -94,7 +94,7 @@ internal sealed partial class EventStore
         DropExcess(now, mayCompact: false);
     }
 
-    // Without the file of the identities, a release before 1.24 would raise its floor when it reads the result.
+    // Without the file of the identities, the events that the result lacks would be forgotten.
     private static bool CanCompact(StoreSegment segment) => segment is { IsPacked: true, HasIndex: true, Damage: null };
 
     /// <returns>Null, or the reason why the new file was not written.</returns>

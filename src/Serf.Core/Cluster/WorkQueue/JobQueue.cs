@@ -144,7 +144,7 @@ internal sealed class JobQueue(ByteString name)
             StoreRecord.End(start, output);
         }
 
-        // After a rollback, this count makes an earlier release search the store.
+        // The count and its flag belong to the stored format. The ranges above have the events.
         ulong waitingCount = (ulong)(Waiting?.CountAt(wallTime: 0) ?? 0);
         start = StoreRecord.Begin((byte)JobRecordKind.Queue, output);
         Entry.Write(output);

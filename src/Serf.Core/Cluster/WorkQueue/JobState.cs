@@ -44,7 +44,7 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
 
     /// <summary>
     /// The <see cref="FailureCount"/> of a job that has one attempt left, whatever the retries of its next worker are.
-    /// Earlier releases refuse a state with a further field, but give a job up at this count too.
+    /// Release 1.24 refuses a state with a further field, but gives a job up at this count too.
     /// </summary>
     internal const ushort LastAttemptFailureCount = ushort.MaxValue;
 
@@ -176,6 +176,6 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
         }
     }
 
-    /// <summary>The state of a failed job as the history and earlier releases know it.</summary>
+    /// <summary>The state of a failed job as the history knows it.</summary>
     internal JobCompletion FailureCompletion(EventId id) => new(id, JobOutcome.Failed, Node, At);
 }

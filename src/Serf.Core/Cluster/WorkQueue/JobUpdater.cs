@@ -200,7 +200,7 @@ internal sealed class JobUpdater(
         }
     }
 
-    /// <summary>Writes a completion to the event store, for the history and for earlier releases.</summary>
+    /// <summary>Writes a completion to the event store, for the history.</summary>
     public void WriteToStore(JobCompletion completion, bool isAgain)
     {
         if (writer is null)

@@ -82,7 +82,7 @@ internal enum LeaseRequestKind : byte
     /// <summary>To the sender of the jobs: "I still have these". It gets no answer.</summary>
     Renew = 2,
 
-    /// <summary>To the sender, from release 1.19: "give me some of these, or later ones of your choice".</summary>
+    /// <summary>To the sender: "give me some of these, or later ones of your choice".</summary>
     Credit = 3,
 }
 

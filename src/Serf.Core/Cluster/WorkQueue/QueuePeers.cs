@@ -42,7 +42,7 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     public bool IsAlive => IsPresent && Member.SharesWork;
 
     /// <summary>
-    /// It may ask for a lease, or grant one. That includes release 1.12, whose workers would run a job again if
+    /// It may ask for a lease, or grant one. That includes outdated members, whose workers would run a job again if
     /// nobody told them that it is taken or done.
     /// </summary>
     public bool UsesLeases => IsPresent && (Member.SharesWork || Member.WorksApart);

@@ -71,7 +71,7 @@ internal record struct RpcAlarm(
     string Kind, string Name, string Text, string Reason, IReadOnlyList<ByteString> Nodes, string Id, string Remedy)
     : IRecord
 {
-    // An earlier client would show a queue's alarm for the deploy of the same name, so this stands in place of Name.
+    // It stands in place of Name in the alarm of a queue, which is where release 1.24 reads it.
     private string? _queue;
 
     public static RpcAlarm Of(Alarm alarm)

@@ -25,7 +25,7 @@ internal record struct UploadRequest(
 
 /// <summary>Reply to <c>upload</c>.</summary>
 /// <param name="Missing">A bit for each piece that the agent lacks; empty once the files are on its disk.</param>
-/// <param name="StoreSize">The agent's <c>file_store_size</c>; 0 before release 1.19.</param>
+/// <param name="StoreSize">The agent's <c>file_store_size</c>.</param>
 internal record struct UploadReply(byte[]? Missing, long StoreSize = 0) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)

@@ -14,7 +14,7 @@ internal static class SendWarning
     /// <returns>Null for no warning.</returns>
     public static string? Of(bool isOnlyCopy, string? refusal, string? ofDelay = null)
     {
-        // Earlier clients know a refusal by its end.
+        // Clients know a refusal by its end.
         return Join(Join(isOnlyCopy ? OnlyCopy : null, ofDelay), refusal);
     }
 

@@ -19,6 +19,12 @@ internal sealed partial class RpcSession
             return "the events must be user or user:NAME";
         }
 
+        // A client without it would rely on the agent's retries and timeout, which no longer apply.
+        if (request.Version < WorkRequest.Version2)
+        {
+            return "a handler of events needs Version 2: upgrade the client";
+        }
+
         ByteString name = ByteString.FromText(events[Math.Min(events.Length, "user:".Length)..]);
         if (name.Length > byte.MaxValue || Array.Exists(events.ToCharArray(), char.IsControl))
         {

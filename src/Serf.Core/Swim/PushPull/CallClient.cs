@@ -7,9 +7,8 @@ namespace Serf.Swim.PushPull;
 /// <summary>A user message that has a response on the same connection.</summary>
 /// <param name="Timeout">The longest time without a byte.</param>
 /// <param name="WorkTime">Further time for the first byte.</param>
-/// <param name="KeepsConnection">The peer takes further calls on the connection.</param>
 internal sealed record OutgoingCall(
-    byte[] Request, TimeSpan Timeout, TimeSpan WorkTime, bool KeepsConnection, Action<PeerOutcome> OnCompleted);
+    byte[] Request, TimeSpan Timeout, TimeSpan WorkTime, Action<PeerOutcome> OnCompleted);
 
 /// <summary>
 /// Makes calls, one at a time on each connection (<c>docs/protocol/requests.md#calls</c>). It keeps connections for a
@@ -26,7 +25,7 @@ internal sealed class CallClient(SwimContext node, StreamTable streams, UserMess
     /// <returns>False if too many connections are open. No callback follows then.</returns>
     public bool TryBegin(NodeAddress peer, OutgoingCall call, Instant now)
     {
-        if (!call.KeepsConnection || _idle.FindLast(one => one.Peer == peer) is not { } stream)
+        if (_idle.FindLast(one => one.Peer == peer) is not { } stream)
         {
             return TryDial(peer, call, now);
         }
@@ -50,7 +49,7 @@ internal sealed class CallClient(SwimContext node, StreamTable streams, UserMess
         ByteBuffer response = new();
         response.Write(UserMessages.Read(stream));
         stream.OwnCall = null;
-        if (call.KeepsConnection && response.Length > 0)
+        if (response.Length > 0)
         {
             Keep(stream, now);
         }

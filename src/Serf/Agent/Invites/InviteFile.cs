@@ -29,7 +29,7 @@ internal sealed class InviteFile(string path, string node, Action<Action<Instant
 
     private static ReadOnlySpan<byte> Magic => "serf-invites-1\n"u8;
 
-    // Written only if needed, because release 1.18 does not read it.
+    // Written only for a file with an ephemeral invite.
     private static ReadOnlySpan<byte> EphemeralMagic => "serf-invites-2\n"u8;
 
     public static byte[] Encode(string node, List<Invite> invites)

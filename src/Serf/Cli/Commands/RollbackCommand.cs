@@ -1,5 +1,9 @@
+using System;
+using Serf.Cli.Client;
 using Serf.Cli.Kept;
 using Serf.Cli.Parsing;
+using Serf.Cli.Signing;
+using Serf.Cluster.Kept;
 
 namespace Serf.Cli.Commands;
 
@@ -56,5 +60,19 @@ internal sealed class RollbackCommand(FlagSet flags) : KeptClientCommand(flags, 
             [{ } name, { } version] => RollBack(context, name, version, TimeoutOf(_wait)),
             _ => throw Misuse("Only a name and a version may be specified."),
         };
+    }
+
+    /// <param name="version">Null to undo the last deploy.</param>
+    /// <returns>The exit code.</returns>
+    private int RollBack(CliContext context, string keptName, string? version, TimeSpan timeout)
+    {
+        VersionFlags.Check();
+        RpcClient client = Join(context, "Error rolling back: ", timeout);
+        KeptStatus status = KeptNames.Find(client.Kept(), keptName);
+        KeptRollout kept = ReadKept(context, client, status.Name);
+        ChooseView(context, kept);
+        VersionFlags.Sign.IsRequired = status.IsDeploy;
+        using SigningKey? key = VersionFlags.IsDryRun.Value ? null : kept.OpenKey();
+        return NewRollout(context, client, timeout).RollBack(kept, version, key);
     }
 }

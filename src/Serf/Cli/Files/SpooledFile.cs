@@ -63,7 +63,7 @@ internal sealed class SpooledFile : IDisposable
         int descriptor = Libc.OpenFile(path, Libc.OpenReadWrite | Libc.OpenCreate | Libc.OpenExclusive, OwnerOnly);
         if (descriptor >= 0)
         {
-            // Without a name it stays private, and earlier releases take no file with a private mode.
+            // Without a name it stays private here. On a node, the command may run as another user.
             Libc.RemoveFile(path);
             Libc.SetMode(descriptor, ReadByAll);
             return descriptor;

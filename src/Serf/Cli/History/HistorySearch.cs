@@ -7,7 +7,7 @@ using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.History;
 
-/// <summary>Finds what an ID stands for, in the history of an agent of release 1.20 or later.</summary>
+/// <summary>Finds what an ID stands for in the agent's history.</summary>
 internal static class HistorySearch
 {
     /// <returns>The events with the Lamport time of the ID.</returns>
@@ -16,7 +16,7 @@ internal static class HistorySearch
         List<HistoryEntry> events = [];
         if (id.Time > 0)
         {
-            // An earlier agent ignores the Lamport time, and has no entry that is this late.
+            // Only the Lamport time is to select entries.
             Read(client, new HistoryRequest(Since: long.MaxValue, "", Follow: false, Time: id.Time), events.Add);
         }
 

@@ -94,7 +94,6 @@ internal sealed class RolloutFolder(Action<HistoryEntry> print, Action<FoldedRol
             return true;
         }
 
-        // An agent before 1.20 tells too little.
         if (entry.WholeTarget.IsEmpty || OwnerOf(entry, EventTarget.In(entry.WholeTarget)) is not { } owner)
         {
             return false;

@@ -1,14 +1,10 @@
 using System;
-using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cli.Rollouts;
 using Serf.Cli.Run;
-using Serf.Cli.Signing;
-using Serf.Cluster.Kept;
 using Serf.Primitives;
-using Serf.Primitives.Text;
 
 namespace Serf.Cli.Kept;
 
@@ -16,9 +12,6 @@ namespace Serf.Cli.Kept;
 /// <param name="name">Of the command.</param>
 internal abstract class KeptClientCommand(FlagSet flags, string name) : ClientCommand(flags)
 {
-    protected const string FirstDeployAdvice =
-        "nothing is deployed. To deploy, run: serf deploy -file=deploy.sh NAME VERSION -- sh deploy.sh";
-
     // Null unless all output goes to a terminal.
     private LiveLine? _live;
 
@@ -40,20 +33,6 @@ internal abstract class KeptClientCommand(FlagSet flags, string name) : ClientCo
         int status = base.Run(arguments, context);
         Verdicts.Print();
         return status;
-    }
-
-    /// <exception cref="CommandException">The name is not kept.</exception>
-    protected static KeptStatus FindName(List<KeptStatus> statuses, string name)
-    {
-        statuses = statuses.FindAll(static one => !one.IsDeleted);
-        List<string> names = statuses.ConvertAll(static one => one.Name.ToString());
-        return statuses.Find(one => one.Name.ToString() == name)
-            ?? throw new CommandException(VisibleText.Of($"Error: '{name}' is not kept{Hint.Meant(name, names)}"))
-            {
-                NextStep = names.Count == 0
-                    ? FirstDeployAdvice
-                    : VisibleText.Of($"'serf kept' lists these names: {NameList.Of(names)}"),
-            };
     }
 
     /// <summary>Reads what the agent knows of the name.</summary>
@@ -87,18 +66,4 @@ internal abstract class KeptClientCommand(FlagSet flags, string name) : ClientCo
             Next = Next,
             Timeout = timeout,
         };
-
-    /// <param name="version">Null to undo the last deploy.</param>
-    /// <returns>The exit code.</returns>
-    protected int RollBack(CliContext context, string keptName, string? version, TimeSpan timeout)
-    {
-        VersionFlags.Check();
-        RpcClient client = Join(context, "Error rolling back: ", timeout);
-        KeptStatus status = FindName(client.Kept(), keptName);
-        KeptRollout kept = ReadKept(context, client, status.Name);
-        ChooseView(context, kept);
-        VersionFlags.Sign.IsRequired = status.IsDeploy;
-        using SigningKey? key = VersionFlags.IsDryRun.Value ? null : kept.OpenKey();
-        return NewRollout(context, client, timeout).RollBack(kept, version, key);
-    }
 }

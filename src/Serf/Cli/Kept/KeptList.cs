@@ -66,7 +66,7 @@ internal static class KeptList
         return rows;
     }
 
-    /// <summary>The status is newer than the report, and agents of earlier releases report no notices.</summary>
+    /// <summary>The status is newer than the report.</summary>
     public static List<Alarm> NoticesOf(KeptStatus status, AlarmReport report)
     {
         Alarm? trial = status.Attempt is { } tried && status.StateOf(tried) == RememberedVersion.Trial

@@ -6,7 +6,7 @@ using Serf.Cli.Signing;
 
 namespace Serf.Cli.Kept;
 
-/// <summary>The flags that <c>serf deploy</c>, <c>serf rollback</c> and <c>serf kept -rollback</c> share.</summary>
+/// <summary>The flags that <c>serf deploy</c> and <c>serf rollback</c> share.</summary>
 internal sealed class VersionFlags(FlagSet flags)
 {
     /// <summary>The help text for these flags, without <c>-batch</c> and <c>-pause</c>.</summary>

@@ -28,7 +28,7 @@ internal static class WaitingJobNotices
         }
         catch (RpcClientException)
         {
-            // A release before 1.18 does not say.
+            // The result is known by now, and a lost connection must not replace it.
             return null;
         }
     }
@@ -49,7 +49,7 @@ internal static class WaitingJobNotices
         }
         catch (RpcClientException)
         {
-            // A release before 1.18 does not say.
+            // The failure is reported all the same.
         }
     }
 }

@@ -38,10 +38,10 @@ internal sealed class HealthFlags(FlagSet flags, bool hasCheck)
     public bool HasOwnArguments { get; init; }
 
     /// <summary>Empty for none.</summary>
-    public string Check => _check.IsSet ? _check.Value[0] : "";
-
     /// <summary>Null without these flags.</summary>
     public HealthWait? Wait => _check.IsSet || Return != NodeReturn.None ? new(Check, Return, _timeout.Value) : null;
+
+    private string Check => _check.IsSet ? _check.Value[0] : "";
 
     private NodeReturn Return => (_reboot.Value, _restart.Value) switch
     {

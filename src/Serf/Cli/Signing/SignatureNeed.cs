@@ -44,7 +44,7 @@ internal sealed class SignatureNeed
 
     public bool HasWrongClocks { get; }
 
-    /// <summary>How long the agent keeps events; the default if it has no store, or a release before 1.22.</summary>
+    /// <summary>How long the agent keeps events; the default if it has no store.</summary>
     public TimeSpan StoreAge { get; } = TimeSpan.FromDays(7);
 
     /// <summary>Whether some node is known to run no handler for the name without a signature.</summary>

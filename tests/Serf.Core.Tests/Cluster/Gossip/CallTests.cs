@@ -124,7 +124,7 @@ public sealed class CallTests
         using ByteBuffer message = new();
         CallHeader.Plain.Write(message);
         new PieceRequest(ByteString.Copy(new byte[32]), Insists: false, Lane: 0, []).Write(message);
-        OutgoingCall call = new(message.Written.ToArray(), TimeSpan.FromSeconds(3), default, KeepsConnection: true, _outcomes.Add);
+        OutgoingCall call = new(message.Written.ToArray(), TimeSpan.FromSeconds(3), default, _outcomes.Add);
         Assert.True(_client.Node.Call(_server.Address, call, _world.Now));
         _world.Run(thenSeconds);
     }

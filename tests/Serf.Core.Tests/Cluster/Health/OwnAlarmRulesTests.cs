@@ -130,12 +130,11 @@ public sealed class OwnAlarmRulesTests
     }
 
     [Theory]
-    [InlineData(false, false, 23, true)]
-    [InlineData(true, false, 23, false)]
-    [InlineData(true, true, 23, true)]
-    [InlineData(true, false, 20, true)]
+    [InlineData(false, false, true)]
+    [InlineData(true, false, false)]
+    [InlineData(true, true, true)]
     public void A_slow_batch_leaves_it_to_the_agent_of_its_client_to_report_the_rollout(
-        bool isSlow, bool hasClient, byte release, bool isRunning)
+        bool isSlow, bool hasClient, bool isRunning)
     {
         UserEvent version = new(1, _deploy, "v1"u8.ToArray(), false);
         _kept.Add(new(_deploy, 2, IsUnfinished: true, [new(version, "")], "", [new("web1", KeptNode.Pending, "")]));
@@ -143,7 +142,7 @@ public sealed class OwnAlarmRulesTests
         _summary.Records.Add(new(_deploy, batch, RecordState.Unchecked) { IsRecent = true, IsSlow = isSlow });
         _claims.Add(new(TurnKind.KeptEvent, _deploy, "v2", TurnStage.Active) { IsOfServer = !hasClient });
         _members.Clear();
-        _members.Add(Member("web1") with { Release = new(1, release, 0) });
+        _members.Add(Member("web1"));
 
         Assert.Equal(isRunning, Alarms().Running.Contains("deploy"));
         Assert.Equal(!isRunning, Alarms().Lacking.Contains("deploy"));

@@ -321,27 +321,6 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
     }
 
     [Fact]
-    public void A_probe_reports_the_same_of_two_simultaneous_events_in_either_order_of_arrival()
-    {
-        ByteString name = ByteString.FromText("deploy");
-        List<string> failures = [];
-        foreach (byte[] order in (byte[][])[[1, 2], [2, 1]])
-        {
-            _store = new(new ClusterWorld(seed: 1).Add("n0").Serf, this, this, stored: null, gate: null);
-            foreach (byte number in order)
-            {
-                UserEvent deploy = new(5, name, [number], coalesce: false) { Delivery = DeliveryKind.Handlers };
-                _store.Delivered(deploy, runCount: 1);
-                End(deploy, "script", $"exit status {number}");
-            }
-
-            _store.Probe(HandlerProbe.For(name, isQuery: false), report => failures.Add(report.Results[0].Failure));
-        }
-
-        Assert.Equal(failures[0], failures[1]);
-    }
-
-    [Fact]
     public void Verify_finds_the_end_of_a_retry_that_has_not_begun()
     {
         UserEvent deploy = Deliver("deploy", runCount: 1);

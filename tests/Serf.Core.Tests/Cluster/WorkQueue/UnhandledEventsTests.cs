@@ -376,8 +376,8 @@ public sealed class UnhandledEventsTests
     {
         Send(3000);
 
-        // This release is told of no waiting events when it joins.
-        (SerfHost heir, MemoryDirectory folder) = AddMember(ClusterWorld.Plain with { AnnouncedRelease = new(1, 21, 0) });
+        // The stop comes before the new member has copied them by itself.
+        (SerfHost heir, MemoryDirectory folder) = AddMember(seconds: 0.01);
         Assert.InRange(WaitingCount(heir), 0, 512);
         Stop(_host);
         Assert.DoesNotContain(_host.Lines, static line => line.Contains("keep this event store", StringComparison.Ordinal));
@@ -740,12 +740,12 @@ public sealed class UnhandledEventsTests
 
     private List<JobInfo> Listed() => _host.Serf.Jobs.List(_name, phase: null, int.MaxValue);
 
-    private (SerfHost, MemoryDirectory) AddMember(SerfOptions? options = null)
+    private (SerfHost, MemoryDirectory) AddMember(double seconds = 6)
     {
         MemoryDirectory folder = Folder();
-        SerfHost other = _world.Add("n1", options, store: folder);
+        SerfHost other = _world.Add("n1", store: folder);
         other.Join([_host]);
-        _world.Run(6);
+        _world.Run(seconds);
         return (other, folder);
     }
 

@@ -42,13 +42,13 @@ public sealed class ApplicationRegistryTests : StoredHandlerFixture
     [Fact]
     public void Another_application_does_not_inherit_the_progress_of_one_that_is_given_up()
     {
-        _registry.Remove(Connect("Shop"));
+        _registry.Remove(Connect("Shop/Items"));
         Send(2);
-        _registry.OnSkipped("app Shop");
+        _registry.OnSkipped("app Shop/Items");
 
-        Connect("Blog");
+        Connect("Blog/Items");
 
-        Assert.Equal((2UL, false), ProgressOf("app Blog"));
+        Assert.Equal((2UL, false), ProgressOf("app Blog/Items"));
     }
 
     [Fact]

@@ -39,7 +39,7 @@ public sealed class HistoryCommandTests : IDisposable
 
             """,
             InTerminal().Output);
-        Assert.StartsWith($"{Time}  rollout        deploy app v2, failed, with", Piped().Output, StringComparison.Ordinal);
+        Assert.Equal(InTerminal().Output, Piped().Output);
         Assert.Matches("\"version\":\"v2\".*\"verdict\":\"failed\"", Piped("-format=json").Output);
     }
 

@@ -231,7 +231,7 @@ public sealed class TopCommandTests
     }
 
     [Fact]
-    public void The_troubled_name_comes_first_and_old_versions_on_request_except_in_a_pipe()
+    public void The_troubled_name_comes_first_and_old_versions_on_request()
     {
         TopState state = new("web1", [], null, null)
         {
@@ -240,13 +240,12 @@ public sealed class TopCommandTests
         };
         TopScreen screen = new(hasColours: false);
         string Shown() => string.Join('\n', screen.Draw(state, null, Now, 24, 100));
-        List<ScreenRow> piped = TopLayout.Draw(state, Now, isForScript: true)[^4..];
+        List<ScreenRow> all = TopLayout.Draw(state, Now, isForScript: true, showsOldVersions: true)[^4..];
 
         Assert.Matches("shop +v2 .* installed on 1 of 1\napp +v2 .*\n\n", Shown());
         screen.Press("v");
         Assert.Matches("shop +v2 .*\nshop +v1 .*\napp +v2 .*\napp +v1 ", Shown());
-        Assert.Matches("^app +v2 .*  1 of 1$", piped[0].Text);
-        Assert.Equal([Colour.Good, Colour.Faint, Colour.Bad, Colour.Faint], piped.Select(row => row.Colour));
+        Assert.Equal([Colour.Bad, Colour.Faint, Colour.Good, Colour.Faint], all.Select(row => row.Colour));
     }
 
     private static KeptStatus Kept(string name)

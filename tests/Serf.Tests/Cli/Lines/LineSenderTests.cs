@@ -89,19 +89,6 @@ public sealed class LineSenderTests : IDisposable
     }
 
     [Fact]
-    public void Lines_that_overtake_at_an_earlier_release_are_reported()
-    {
-        _server.IgnoresChains = true;
-        int count = 0;
-        Judge(_ => ++count is 140 or 1000 ? Full : null);
-        CliRun run = Send(string.Join('\n', _numbers));
-        Assert.Equal(0, run.Status);
-        Assert.StartsWith("Warning: lines 140 to ", run.Error, StringComparison.Ordinal);
-        Assert.Equal(_numbers.Order(StringComparer.Ordinal), _accepted.Order(StringComparer.Ordinal));
-        Assert.Equal(_numbers[700..], _accepted[700..]);
-    }
-
-    [Fact]
     public void A_lost_connection_names_the_lines_in_doubt()
     {
         Judge(static line => line == "2" ? throw new SocketException() : null);

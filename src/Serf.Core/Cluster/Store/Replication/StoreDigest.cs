@@ -24,7 +24,7 @@ internal sealed class StoreDigest
 
     public List<StoreLineage> Lineages { get; } = [];
 
-    /// <summary>The sum over the kept events; 0 for none. It comes last, where earlier releases do not read.</summary>
+    /// <summary>The sum over the kept events; 0 for none. It comes last, and may be missing.</summary>
     public ulong KeptSum { get; set; }
 
     /// <summary>The sums of all blocks that have events, in their order.</summary>
