@@ -24,10 +24,10 @@ public sealed class JsonOutputTests : DeployCluster
         "event -dry-run hello", "event -keep hello v1", "query load", "query -batch=1 load",
         "run -n -- echo hi", "run -n -batch=1 -check=true -- echo hi", "run -n -dry-run -- true",
         "deploy -before=pwd app v1 -- echo hi", "deploy -dry-run app v2 -- true", "deploy app v2 -- true",
-        "rollback -dry-run app", "rollback app", "deploy app v3 -- true", "kept -rollback app",
+        "rollback -dry-run app", "rollback app", "deploy app v3 -- true", "rollback app",
 
         // These have nothing to do.
-        "rollback app", "rollback -dry-run app", "kept -rollback app", "rollback app v1", "deploy app v1",
+        "rollback app", "rollback -dry-run app", "rollback app v1", "deploy app v1",
         "deploy -dry-run app v1", "event -keep hello v1", "event -keep -dry-run hello v1",
 
         "kept", "kept app", "kept -delete app",

@@ -115,7 +115,7 @@ public sealed class DeployGuardTests : DeployCluster
                 "$1" event -keep config $version
             done
             "$1" rollback app
-            "$1" kept -rollback config
+            "$1" rollback config
             for name in app config; do
                 "$1" kept $name
                 "$1" kept -delete $name
@@ -156,7 +156,7 @@ public sealed class DeployGuardTests : DeployCluster
             ("rollback app", "'app' is not kept"),
             ("rollback app -dry-run", "-dry-run follows the name"),
             ("rollback app v1 v2", "Only a name and a version"),
-            ("kept -force app", "need -rollback"),
+            ("kept -force app", "not defined: -force"),
         ];
 
         Assert.All(cases, one => AssertEnds(1, one.Error, Anna(web, one.Line.Split(' '))));

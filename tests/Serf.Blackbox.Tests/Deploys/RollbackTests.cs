@@ -149,7 +149,7 @@ public sealed class RollbackTests : DeployCluster
             0, "(?s)Batch 1 of 2: web2\n.*web2: check passed.*Pausing for 10ms.*Batch 2 of 2: web1\n",
             Anna(web1, "rollback", "app"));
         AssertEnds(0, "^app is already rolled back to v1, so nothing changes", Anna(web1, "rollback", "app"));
-        AssertEnds(0, "^app is already rolled back to v1", Anna(web1, "kept", "-rollback", "app"));
+        AssertEnds(0, "^app is already rolled back to v1", Anna(web1, "rollback", "app"));
 
         Assert.Equal(["web2 v1", "web1 v1"], Recorded("runs").Skip(4));
         Assert.Equal(["web2", "web2", "web1", "web2", "web2", "web1"], Recorded("checks"));

@@ -17,14 +17,14 @@ public sealed class KeptRefusalTests : KeptCluster
         RollOut(web, "v2", Sign("anna"));
 
         AssertEnds(1, "not signed", Roll(web, "v3"));
-        AssertEnds(1, "not signed", web.Cli("kept", "-rollback", "deploy"));
+        AssertEnds(1, "not signed", web.Cli("rollback", "deploy"));
         AssertEnds(1, "not signed", web.Cli("kept", "-delete", "deploy"));
         web.Run("keygen", "-sign", PathOf("bob"));
         AssertEnds(1, "not among", Roll(web, "v3", Sign("bob")));
         AssertEnds(1, "not among", web.Cli("kept", "-delete", Sign("bob"), "deploy"));
 
         AwaitRow(web, 0, "deploy v2 v1 1 of 1");
-        web.Run("kept", "-rollback", Sign("anna"), "deploy");
+        web.Run("rollback", Sign("anna"), "deploy");
         web.Run("kept", "-delete", Sign("anna"), "deploy");
         Assert.Equal(("v1 v2 v1", ""), (Runs(web), web.Run("kept")));
     }
@@ -147,9 +147,8 @@ public sealed class KeptRefusalTests : KeptCluster
             ("event -keep mail v1", "queue"),
             ("event -keep deplyo v1", "handler"),
             ("run -keep true", "-keep"),
-            ("kept -rollback", "A name must be specified"),
-            ("kept -rollback -delete deploy", "-rollback cannot be used with -delete"),
-            ("kept -batch=2 deploy", "need -rollback"),
+            ("kept -delete", "A name must be specified"),
+            ("kept -rollback deploy", "(?s)serf rollback.*not defined: -rollback"),
             ("kept deploy -delete", "Put it first"),
             ("kept -delete deploy", "'deploy' is not kept"),
         ];

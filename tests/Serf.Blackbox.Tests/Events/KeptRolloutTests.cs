@@ -77,7 +77,7 @@ public sealed class KeptRolloutTests : KeptCluster
         RollOut(web1, "v2", "-batch=2");
         RollOut(web1, "v3", "-batch=1", "-expect=alive");
         RollOut(web1, "v4");
-        AssertEnds(0, "Kept deploy v3.*Down: web2, web3", web1.Cli("kept", "-rollback", "-batch=1", "deploy"));
+        AssertEnds(0, "Kept deploy v3.*Down: web2, web3", web1.Cli("rollback", "-batch=1", "deploy"));
 
         Assert.Equal("v2 v3 v4 v3", Runs(web1));
     }
@@ -209,17 +209,17 @@ public sealed class KeptRolloutTests : KeptCluster
         Agent web1 = Web("web1", null);
         Agent web2 = Web("web2", web1);
         RollOut(web1, "v1");
-        AssertEnds(1, "no earlier version of 'deploy' is kept", web1.Cli("kept", "-rollback", "deploy"));
+        AssertEnds(1, "no earlier version of 'deploy' is kept", web1.Cli("rollback", "deploy"));
         RollOut(web1, "v2");
         Write("fail-web1-v3", "");
         AssertEnds(1, "not kept", Roll(web1, "v3", "-batch=1"));
 
-        AssertEnds(0, "Rolling deploy back to v2", web1.Cli("kept", "-rollback", "deploy"));
+        AssertEnds(0, "Rolling deploy back to v2", web1.Cli("rollback", "deploy"));
 
         Agent ci = Node("ci", web1, "-ephemeral");
         AwaitRow(ci, 0, "deploy v2 v1 2 of 2");
         Assert.Empty(Stored("ci"));
-        AssertEnds(0, "already rolled back to v2", ci.Cli("kept", "-rollback", "deploy"));
+        AssertEnds(0, "already rolled back to v2", ci.Cli("rollback", "deploy"));
         AssertEnds(0, "Rolling deploy back to v1", ci.Cli("rollback", "-batch=1", "deploy", "v1"));
 
         AwaitRow(ci, 0, "deploy v1 v2 2 of 2");
@@ -240,7 +240,7 @@ public sealed class KeptRolloutTests : KeptCluster
 
         AwaitTag(web1, null);
         Assert.Equal(new CliResult("", "", 0), web1.Cli("kept"));
-        AssertEnds(1, "'deploy' is not kept", web1.Cli("kept", "-rollback", "deploy"));
+        AssertEnds(1, "'deploy' is not kept", web1.Cli("rollback", "deploy"));
         Agent web2 = Web("web2", web1);
         web1.Run("event", "-keep", $"-file={Write("v2.tar", "v2")}", "deploy", "v2");
         Assert.Equal(("v1 v2", "v2", "v2"), (Runs(web1), Runs(web2), Runs(db)));
@@ -285,7 +285,7 @@ public sealed class KeptRolloutTests : KeptCluster
         Assert.Equal(expected, listed.ToJsonString());
         Assert.Equal(expected, JsonNode.Parse(port.Get("/v1/kept").Body)!.ToJsonString());
         Assert.Equal(400, port.Get("/v1/kept?unknown=1").Status);
-        AssertEnds(0, "Rolling deploy back to v1", web1.Cli("kept", "-rollback", "deploy"));
+        AssertEnds(0, "Rolling deploy back to v1", web1.Cli("rollback", "deploy"));
         Assert.Equal("v1 v2 v1", Runs(web1));
     }
 
@@ -298,7 +298,7 @@ public sealed class KeptRolloutTests : KeptCluster
         Write("fail-web1-v3", "");
         AssertEnds(1, "web1: failed", Deploy(web1, "-node=web1", Archive("v3.tar", 10), "deploy", "v3"));
 
-        AssertEnds(0, "Rolling deploy back to v2", web1.Cli("kept", "-rollback", "deploy"));
+        AssertEnds(0, "Rolling deploy back to v2", web1.Cli("rollback", "deploy"));
         AssertEnds(1, "no node has succeeded", Roll(web1, "v3", "-expect=0"));
         Assert.Equal("v1 v2 v3 v2 v3", Runs(web1));
     }

@@ -63,7 +63,7 @@ public sealed partial class FakeSshTests : CommandCluster
         string[] commands =
         [
             $"event {Archive()} deploy v1", "event -batch=1 deploy v2", $"event -keep {Archive()} deploy v3",
-            "event -keep deploy v4", "kept -rollback deploy", "kept", "kept -delete deploy", "query -batch=1 load",
+            "event -keep deploy v4", "rollback deploy", "kept", "kept -delete deploy", "query -batch=1 load",
             $"run {sign} -batch=1 -check=true {Archive()} -- true", "history", "top", "handlers", "info",
             $"deploy {sign} -check=true {Archive()} app v1 -- true", $"deploy {sign} app v2 -- true", "kept app",
             $"rollback {sign} app", $"kept -delete {sign} app",

@@ -89,7 +89,7 @@ def compose_kept() -> None:
         podman("rm", "-v", *first)
         names = scale(3)
         await_kept(names, "v2")
-        podman("exec", names[0], "serf", "kept", "-rollback", "config")
+        podman("exec", names[0], "serf", "rollback", "config")
         await_kept(scale(4), "v1")
 
 

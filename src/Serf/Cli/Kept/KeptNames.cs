@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using Serf.Cli.Formatting;
 using Serf.Cluster.Kept;
 using Serf.Primitives.Text;
 

@@ -37,7 +37,6 @@ internal sealed class HealthFlags(FlagSet flags, bool hasCheck)
     /// <summary>The command has arguments of its own before <c>--</c>.</summary>
     public bool HasOwnArguments { get; init; }
 
-    /// <summary>Empty for none.</summary>
     /// <summary>Null without these flags.</summary>
     public HealthWait? Wait => _check.IsSet || Return != NodeReturn.None ? new(Check, Return, _timeout.Value) : null;
 
