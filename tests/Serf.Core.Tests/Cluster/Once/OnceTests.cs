@@ -251,6 +251,41 @@ public sealed class OnceTests
         Assert.Equal(isReplaced ? OnceOutcome.Won : OnceOutcome.NoMajority, Call(fresh[0], "key").Outcome);
     }
 
+    [Theory]
+    [InlineData(1, 0, false)]
+    [InlineData(0, -1, false)]
+    [InlineData(1, 0, true)]
+    public void A_founders_wrong_clock_lets_no_new_voters_start_a_key_again(
+        int oldClockHours, int newClockHours, bool witnessRestarts)
+    {
+        Machine[] old = [.. Enumerable.Range(0, 6).Select(_ => _cluster.Add())];
+        Array.ForEach(old, machine => machine.ClockError = oldClockHours * TimeSpan.MillisecondsPerHour);
+        Array.ForEach(old, machine => machine.Start());
+        old[0].Join(old);
+        Assert.Equal(OnceOutcome.Won, Call(old[0], "key").Outcome);
+
+        // It knows the voters, and has none of their votes.
+        Machine witness = old.Single(machine => !machine.Set!.Has(ByteString.FromText(machine.Name)));
+        Machine[] voters = [.. old.Where(machine => machine != witness)];
+        Array.ForEach(witnessRestarts ? old : voters, machine => machine.Kill());
+        Machine[] fresh = [_cluster.Add(), _cluster.Add()];
+        Array.ForEach(fresh, machine => machine.ClockError = newClockHours * TimeSpan.MillisecondsPerHour);
+        Array.ForEach(fresh, machine => machine.Start());
+        fresh[0].Join(fresh);
+        _cluster.Run(3);
+        if (witnessRestarts)
+        {
+            witness.Start();
+        }
+
+        witness.Join(fresh);
+
+        Assert.Equal(OnceOutcome.NoMajority, Call(witness, "key").Outcome);
+        Array.ForEach(voters, machine => machine.Start());
+        witness.Join(voters);
+        Assert.Equal(OnceOutcome.Taken, Call(fresh[0], "key").Outcome);
+    }
+
     [Fact]
     public void A_node_that_was_told_to_join_does_not_vote_alone_after_the_loss_of_its_disk()
     {
