@@ -104,6 +104,13 @@ groups:
       description: >-
         Fix the cause, which 'serf top' shows. A persistent handler keeps its old code until you kill its processes.
         The jobs are retried by themselves, and the first success ends the alert.
+  - alert: SerfQueueShared
+    expr: max by (job, queue) (serf_jobs_alarm{kind="queue-shared"}) > 0
+    for: 5m
+    annotations:
+      summary: "Different commands share the jobs of queue {{ $labels.queue }} on one node"
+      description: >-
+        'serf top' names the node. Remove the handlers there that should take no jobs, and reload.
   - alert: SerfQueueHasNoWorker
     expr: >
       max by (job, queue) (serf_jobs{state="waiting"}) > 0

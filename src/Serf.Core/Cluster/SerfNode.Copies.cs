@@ -1,3 +1,4 @@
+using System;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 
@@ -29,6 +30,50 @@ internal sealed partial class SerfNode
         }
 
         return missesStore || HasLostStore() || HasUnseenStore(now);
+    }
+
+    /// <summary>After <see cref="FinishJobs"/>, tells what is lost if this node's data goes.</summary>
+    /// <returns>Null if members have all of it, or if the node is not expected to lose its data.</returns>
+    public string? StrandedWork(Instant now)
+    {
+        bool isEphemeral = Options.Lifetime == NodeLifetime.Ephemeral;
+
+        // An agent without an event store does not hand its table over at a signal.
+        bool isTableAlone = _workQueue.IsTableUnconfirmed || (_events.Stored is null && HoldsOnlyCopy(now));
+        if (isEphemeral && isTableAlone && _workQueue.JobCount is > 0 and int jobCount)
+        {
+            return $"no other member has confirmed that it stores {Jobs(jobCount)} of this ephemeral node";
+        }
+
+        // The last server of a cluster has nobody to hand its files to.
+        bool needsHeir = isEphemeral || _members.HasOtherAlive || HoldsOnlyCopy(now);
+        if (needsHeir && _fileHandover.UnconfirmedCount is > 0 and int count)
+        {
+            return $"no other member has confirmed that it stores the files of {Jobs(count)}";
+        }
+
+        return null;
+
+        static string Jobs(int count) => count == 1 ? "1 job" : $"{count} jobs";
+    }
+
+    // A job would go with this node, whereas its sender can keep it, or take it to another agent.
+    private EventRejection? RejectionOfOnlyCopy(ReadOnlySpan<byte> wireName)
+    {
+        if (Options.Lifetime != NodeLifetime.Ephemeral || !HoldsOnlyCopy(Swim.Now))
+        {
+            return null;
+        }
+
+        if (!((IPartObserver)this).IsJob(new UserEvent(0, ByteString.Copy(wireName), null, coalesce: false)))
+        {
+            return null;
+        }
+
+        return new EventRejection(
+            EventRejectionKind.Overload,
+            "this node has not heard from its cluster yet: it is ephemeral, and takes no job while it reaches no "
+            + "other node with an event store");
     }
 
     // Only a member's own word counts. A cluster without stores sends no hellos, and must get no warning.

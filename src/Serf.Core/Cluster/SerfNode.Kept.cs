@@ -119,8 +119,7 @@ internal sealed partial class SerfNode
 
     private List<ByteString> SpareCopies() => Kept.Copies.SpareFiles(_workQueue.FilesOfJobs());
 
-    private List<ByteString> SpareJobCopies() =>
-        JobCopies.SpareFiles(WithKeptFiles(_workQueue.FilesOfJobs(withDelays: false)));
+    private List<ByteString> SpareJobCopies() => JobCopies.SpareFiles(WithKeptFiles(new(ByteString.Comparer)));
 
     private void SendKept(ByteString wireName, byte[]? payload, Action<string?> onCompleted, Instant now) =>
         SendUserEvent(wireName.Span, payload, coalesce: false, 0, (_, rejection) => onCompleted(rejection?.Text), now);

@@ -40,7 +40,7 @@ internal sealed partial class SerfNode : IPartObserver
     }
 
     EventRejection? IPartObserver.RejectionOf(ReadOnlySpan<byte> wireName, byte[]? payload) =>
-        RejectionOfKept(wireName, payload) ?? _workQueue.RejectionOf(wireName);
+        RejectionOfKept(wireName, payload) ?? _workQueue.RejectionOf(wireName) ?? RejectionOfOnlyCopy(wireName);
 
     ulong IPartObserver.KeptSum => Kept.Table.Sum;
 

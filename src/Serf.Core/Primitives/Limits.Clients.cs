@@ -33,8 +33,8 @@ internal static partial class Limits
     /// </summary>
     public const int RpcStreamSizeKept = 1_000_000;
 
-    /// <summary>Jobs in one RPC reply: all failed jobs of a queue fit.</summary>
-    public const int RpcJobCountMax = FailedJobCountMax;
+    /// <summary>Jobs in one RPC reply.</summary>
+    public const int RpcJobCountMax = 10_000;
 
     /// <summary>Jobs that one RPC request retries. The node's thread checks a signature for each.</summary>
     public const int RpcRetryCountMax = 500;

@@ -7,7 +7,4 @@ internal static partial class Limits
     /// The bytes of jobs that senders may add, however large the event store is. All are in memory.
     /// </summary>
     public const int JobRoomMax = 128 * 1024 * 1024;
-
-    /// <summary>Failed jobs of one queue. With more, the oldest is dropped.</summary>
-    public const int FailedJobCountMax = 10_000;
 }

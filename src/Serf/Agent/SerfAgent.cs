@@ -289,6 +289,13 @@ internal sealed class SerfAgent
     /// <inheritdoc cref="AgentJoins.StartDiscovery"/>
     public void StartDiscovery() => _joins.StartDiscovery(_advertise, _router.Entropy);
 
+    /// <summary>Stops the node, and tells whether it has jobs or their files that no member has taken over.</summary>
+    public bool StopsWithStrandedWork()
+    {
+        StopNode();
+        return _leave.StrandedWork is not null;
+    }
+
     /// <summary>Begins to leave. A notice reports the end.</summary>
     public void BeginLeave() => _loop.Post(now => _leave.Leave(now, (error, _, _) => _notices.Post(error is null
         ? new AgentNotice(AgentNoticeKind.LeaveFinished)
@@ -410,6 +417,7 @@ internal sealed class SerfAgent
         _loop.Post(_ =>
         {
             _tags.WarnOfUnsaved();
+            _leave.RecordStrandedWork(MonotonicClock.Now);
             _log.Write(LogLevel.Info, "agent: requesting serf shutdown");
             _node.Shutdown(MonotonicClock.Now);
             _effects.ClosePorts();

@@ -65,6 +65,7 @@ public sealed class MonitoringPageTests : BlackboxTest
         - { series: 'serf_jobs{instance="good",queue="empty",state="waiting"}', values: 0x30 }
         - { series: 'serf_jobs_alarm{instance="bad",queue="thumbs",kind="queue-failing"}', values: _x10 1x20 }
         - { series: 'serf_jobs_alarm{instance="good",queue="thumbs",kind="queue-failing"}', values: _x10 1x20 }
+        - { series: 'serf_jobs_alarm{instance="bad",queue="twice",kind="queue-shared"}', values: _x10 1x20 }
         - { series: 'serf_jobs_alarm{instance="bad",queue="scan",kind="queue-failed"}', values: _x10 1x20 }
         - { series: 'serf_jobs_alarm{instance="brief",queue="mended",kind="queue-failing"}', values: _x10 1x17 stale }
         - { series: 'serf_ready{instance="bad"}', values: 1x10 0x20 }
@@ -139,6 +140,7 @@ public sealed class MonitoringPageTests : BlackboxTest
         ("SerfQueueStuck", "queue: scan", "Queue scan has failed jobs, or jobs that have waited for over 15 minutes"),
         ("SerfQueueStuck", "queue: video", "Queue video has failed jobs, or jobs that have waited for over 15 minutes"),
         ("SerfQueueFailing", "queue: thumbs", "The jobs of queue thumbs keep failing, and none succeeds"),
+        ("SerfQueueShared", "queue: twice", "Different commands share the jobs of queue twice on one node"),
         ("SerfQueueHasNoWorker", "queue: idle", "Queue idle has waiting jobs, and no worker takes them"),
         ("SerfNotReady", "instance: bad", "The agent at bad has not joined its cluster, or cannot write"),
         ("SerfRolloutFailed", "instance: bad, name: app", "The rollout of app has not succeeded on bad"),

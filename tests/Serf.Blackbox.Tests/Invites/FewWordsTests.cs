@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
+using System.IO;
 using System.Linq;
-using System.Text.RegularExpressions;
 using Serf.Blackbox.Harness;
 using Xunit;
 using static Serf.Blackbox.Invites.Machine;
@@ -12,20 +12,31 @@ namespace Serf.Blackbox.Invites;
 public sealed class FewWordsTests : InviteTest
 {
     [Fact]
-    public void Different_commands_for_one_queue_get_one_warning_from_each_step()
+    public void A_second_command_for_a_queue_is_refused_and_an_agent_that_has_one_raises_an_alarm()
     {
+        const string Reason = "goes to only one of these handlers";
         Machine web1 = Blank("web1");
-        string[] handlers = ["-event-handler=one:mail=cat", "-event-handler=one:mail,retries:1=cat", "-event-handler=one:other=./other"];
-        Assert.Equal(0, WarningsIn(web1.Init(handlers)));
+        Succeed(web1.Init("-event-handler=one:mail=cat", "-event-handler=one:mail,retries:1=cat", "-event-handler=one:other=./other"));
+        Fail(web1.Init("-add-worker=one:mail=./work"), Reason);
+        Assert.DoesNotContain("./work", File.ReadAllText(web1.Configuration), StringComparison.Ordinal);
 
-        Assert.Equal(1, WarningsIn(web1.Init("-add-worker=one:mail=./work")));
-        Assert.Equal(1, WarningsIn(CliResult.Of(Binaries.Ours, "agent", "-check", $"-config-dir={web1.Folder}")));
-        web1.Start().Process.WaitForOutput("Log data will now stream");
-        Assert.Equal(1, WarningsIn(new(web1.Process.Output, web1.Process.Error, 0)));
-        Assert.Equal(1, WarningsIn(web1.Cli("reload")));
-        Assert.Equal(0, WarningsIn(web1.Init("-tag=role=web")));
+        web1.Start();
+        string second = Path.Combine(web1.Folder, "second.json");
+        File.WriteAllText(second, """{"event_handlers": ["one:mail=./work"]}""");
+        Fail(web1.Cli("reload"), Reason);
+        Assert.DoesNotContain("./work", web1.Run("handlers"), StringComparison.Ordinal);
 
-        static int WarningsIn(CliResult result) => Regex.Count(Succeed(result) + result.Error, "goes to only one of these handlers");
+        web1.Kill();
+        web1.Start().Process.WaitForOutput(Reason);
+        Eventually.True("the alarm begins", Eventually.Patience, HasAlarm);
+        web1.Run("reload");
+        Succeed(web1.Init("-tag=role=web"));
+
+        File.Delete(second);
+        web1.Run("reload");
+        Assert.False(HasAlarm());
+
+        bool HasAlarm() => web1.Cli("top", "-format=json").Output.Contains("queue-shared", StringComparison.Ordinal);
     }
 
     [Fact]

@@ -108,13 +108,13 @@ public sealed class OpenNameTests : InviteTest
     }
 
     [Fact]
-    public void The_setup_warns_of_a_second_handler_for_a_queue_but_not_of_a_replacement()
+    public void The_setup_refuses_a_second_command_for_a_queue_but_not_a_replacement()
     {
         Machine web1 = Blank("web1");
         Succeed(web1.Init("-event-handler=one:queue,retries:10=cat"));
 
-        Assert.Contains("goes to only one of these handlers", web1.Init("-add-worker=one:queue=./work").Error, StringComparison.Ordinal);
-        Assert.DoesNotContain("only one of", web1.Init("-event-worker=", "-event-handler=one:queue=./work").Error, StringComparison.Ordinal);
+        Fail(web1.Init("-add-worker=one:queue=./work"), "goes to only one of these handlers");
+        Succeed(web1.Init("-event-handler=one:queue=./work"));
     }
 
     [Fact]

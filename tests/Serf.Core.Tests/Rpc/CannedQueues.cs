@@ -59,7 +59,7 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
 
     public bool HasEventHandler(ByteString name) => false;
 
-    public List<JobInfo> List(ByteString name, JobPhase? phase, int countMax)
+    public List<JobInfo> List(ByteString name, JobPhase? phase, int countMax, EventId after = default)
     {
         List<JobInfo> jobs = Open.FindAll(
             job => (name.IsEmpty || job.Event.Name == name) && job.Phase == (phase ?? job.Phase));

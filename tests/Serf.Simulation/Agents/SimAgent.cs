@@ -180,7 +180,8 @@ internal sealed class SimAgent : IHandlerLinkHost
         TimeSpan limit = TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax);
         Handlers.Do(static scheduler => scheduler.LeavesStored = true);
         Enter(node => Link.NoteRunningHandlers(
-            Now + limit, now => node.FinishJobs(limit, _ => Cluster.After(0, () => Host.Enter(JobsFinished)), now)));
+            Now + limit,
+            now => node.FinishJobs(limit, _ => Cluster.After(0, () => Host.Enter(JobsFinished)), now, retires)));
 
         void JobsFinished()
         {

@@ -81,6 +81,7 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
         Machine machine = agent.Machine;
         bool isWanted = machine.Files.Uploaded.Contains(id)
             || _claims.Exists(claim => claim.Machine == machine && claim.Request.Event.Files!.Id == id)
+            || Sends.Exists(send => send.Name == FileSend.Job && send.Files.Id == id && send.MayRunOn(machine))
             || _kept.MayFetch(agent, id);
         agent.Host.Require(isWanted ? null : "it fetches files for which no handler waits");
         agent.Host.Require(

@@ -21,8 +21,8 @@ internal sealed class FileClaim(UserEvent userEvent, bool isReplaceable, Action<
     /// <summary>The run needs room for a copy, and nobody claims the files again for its event.</summary>
     public bool IsForCopy { get; init; }
 
-    /// <summary>A holder fetches the files of a delayed job. No run waits for them.</summary>
-    public bool IsForJobCopy => !IsForProgram && userEvent.IsDelayed;
+    /// <summary>A holder fetches the files of a job. No run waits for them.</summary>
+    public bool IsForJobCopy { get; init; }
 
     /// <summary>The first file, once all are complete and verified.</summary>
     public string? Path => Files is [{ } first, ..] ? first.Path : null;

@@ -31,7 +31,7 @@ internal sealed class FileExchange : NodePart
     public FileExchange(
         NodeContext node, IMemberView members, AbsentMembers absent, PeerClient peers,
         Func<HashSet<ByteString>> jobFiles, Predicate<ByteString> isRemembered, Func<List<ByteString>> spareCopies,
-        Predicate<ByteString> isOfDelayedJob, Func<List<ByteString>> spareJobCopies)
+        Predicate<ByteString> isOfJob, Func<List<ByteString>> spareJobCopies)
         : base(node)
     {
         (_members, _absent, _peers) = (members, absent, peers);
@@ -40,7 +40,7 @@ internal sealed class FileExchange : NodePart
             {
                 IsRemembered = isRemembered,
                 SpareCopies = spareCopies,
-                IsOfDelayedJob = isOfDelayedJob,
+                IsOfJob = isOfJob,
                 SpareJobCopies = spareJobCopies,
             }
             : null;
@@ -66,6 +66,12 @@ internal sealed class FileExchange : NodePart
 
     /// <summary>This node has all of these files, and has verified them since its start.</summary>
     public bool Has(ByteString id) => _store?.Find(id) is { IsComplete: true };
+
+    /// <summary>They are also synced, and no handler has had them since they were verified.</summary>
+    public bool HasSynced(ByteString id) => _store?.Find(id) is { IsComplete: true, IsSealed: true, IsChecked: true };
+
+    /// <summary>This node has had all of these files, so it may have their only copy.</summary>
+    public bool MayHave(ByteString id) => _store?.Find(id) is { MayBeIntact: true, IsUnreadable: false };
 
     /// <inheritdoc cref="FileStore.Discard"/>
     public void Discard(ByteString id, Instant now) => _store?.Discard(id, now);

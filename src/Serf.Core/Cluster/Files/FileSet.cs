@@ -12,7 +12,7 @@ internal enum FilePurpose
     None,
 
     /// <summary>Only commands, deleted deploys, or deploys for other nodes that allow no spare copies.</summary>
-    /// <remarks>Also the delayed jobs for which this node holds a copy.</remarks>
+    /// <remarks>Also the jobs for which this node holds a copy.</remarks>
     Commands,
 
     /// <summary>At least one other event, which members that are down receive later.</summary>

@@ -5,11 +5,11 @@ using Serf.Primitives;
 
 namespace Serf.Cluster.Files;
 
-// The copies that a holder has for delayed jobs (docs/protocol/queue.md#files-of-delayed-jobs). They are marked like
+// The copies that a holder has for jobs (docs/protocol/queue.md#files-of-jobs). They are marked like
 // the files of a command, so they go with their last job also after a restart, unless an event has had them too.
 internal sealed partial class FileStore
 {
-    public Predicate<ByteString> IsOfDelayedJob { get; init; } = static _ => false;
+    public Predicate<ByteString> IsOfJob { get; init; } = static _ => false;
 
     /// <summary>The IDs of the copies that give way to runs and uploads, in that order.</summary>
     public Func<List<ByteString>> SpareJobCopies { get; init; } = static () => [];
@@ -27,7 +27,7 @@ internal sealed partial class FileStore
         }
     }
 
-    /// <summary>The last delayed job with these files has ended. They go soon if they are only a copy.</summary>
+    /// <summary>The last job with these files has ended. They go soon if they are only a copy.</summary>
     public void DiscardJobCopy(ByteString id, Instant now)
     {
         if (Find(id) is { Purpose: FilePurpose.Commands } set)
@@ -39,7 +39,7 @@ internal sealed partial class FileStore
     private static bool IsOnlyForHolder(FileSet set, Instant now) =>
         now >= set.UploadEnd && set.Claims.Count > 0 && set.Claims.TrueForAll(static claim => claim.IsForJobCopy);
 
-    private bool IsJobCopy(FileSet set) => set.Purpose == FilePurpose.Commands && IsOfDelayedJob(set.Id);
+    private bool IsJobCopy(FileSet set) => set.Purpose == FilePurpose.Commands && IsOfJob(set.Id);
 
     // Copies whose sender is gone do not give way, so they must leave room for the node's own work.
     private bool HasRoomForJobCopy(FileSet set) =>

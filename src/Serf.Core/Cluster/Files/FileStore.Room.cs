@@ -234,7 +234,7 @@ internal sealed partial class FileStore
         bool isForHolder = IsOnlyForHolder(set, now);
         if (isForHolder && !HasRoomForJobCopy(set))
         {
-            return $"no room for {manifest}: copies for delayed jobs fill half of file_store_size";
+            return $"no room for {manifest}: copies for jobs fill half of file_store_size";
         }
 
         long storeRoom = host.SizeMax;

@@ -64,7 +64,7 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
         Respond(call, PieceStatus.Busy);
     }
 
-    // Nodes that all search for the lost files of a kept version or a delayed job must not wait for each other.
+    // Nodes that all search for the lost files of a kept version or a job must not wait for each other.
     private static bool IsGrowing(FileSet set) => set.Checking is not null
         || set.Claims.Exists(one => one.IsWaiting
             && (set.OfferedManifest is not null || one is { Event.Keep: null, IsForJobCopy: false }));

@@ -17,6 +17,7 @@ internal sealed record Alarm(string Kind, string Name, string Text, string Reaso
     public const string QueueFailed = "queue-failed";
     public const string QueueFailing = "queue-failing";
     public const string QueueWaiting = "queue-waiting";
+    public const string QueueShared = "queue-shared";
 
     // The kinds of notices.
     public const string Trial = "trial";
@@ -29,7 +30,7 @@ internal sealed record Alarm(string Kind, string Name, string Text, string Reaso
     /// <summary>What ends it. Empty for a notice that asks for nothing.</summary>
     public string Remedy { get; init; } = "";
 
-    public bool IsOfQueue => Kind is QueueFailed or QueueFailing or QueueWaiting;
+    public bool IsOfQueue => Kind is QueueFailed or QueueFailing or QueueWaiting or QueueShared;
 
     /// <summary>A queue or a job of <c>serf once</c> can have the same name as a deploy.</summary>
     public bool IsOfRollout => Kind is Rollout or Version;

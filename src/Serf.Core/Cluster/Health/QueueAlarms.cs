@@ -25,6 +25,11 @@ internal static class QueueAlarms
                 alarms.Add(OfFailing($"{queue.Summary.Name}", failure));
             }
 
+            if (queue.SharingNodes.Count > 0)
+            {
+                alarms.Add(OfShared($"{queue.Summary.Name}", queue.SharingNodes));
+            }
+
             if (queue.Summary.FailedCount > 0)
             {
                 alarms.Add(OfFailed(queue));
@@ -83,6 +88,15 @@ internal static class QueueAlarms
         return new Alarm(Alarm.QueueFailing, name, text, last.Reason, nodes, last.Id.ToString())
         {
             Remedy = Remedies.OfFailingJobs(last),
+        };
+    }
+
+    private static Alarm OfShared(string name, List<string> nodes)
+    {
+        string text = $"Queue {name}: different commands share its jobs on {NameList.Of(nodes, NameCountMax)}";
+        return new Alarm(Alarm.QueueShared, name, text, "each job goes to only one of them", nodes)
+        {
+            Remedy = Remedies.OfSharedQueue,
         };
     }
 

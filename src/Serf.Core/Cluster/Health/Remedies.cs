@@ -21,6 +21,7 @@ internal static class Remedies
     public const string Finish = "Finish: ";
     public const string Wait = "It ends when the catch-up has finished. To see what runs and who waits: serf kept";
     public const string OfDrainedQueue = "Run on one of those nodes: serf queue -resume";
+    public const string OfSharedQueue = "Remove all but one there, and reload. To see them: serf handlers";
 
     private const string OutageBeforeRollback =
         "Look for an outage first, as of a database, in which a rollback would take another server";

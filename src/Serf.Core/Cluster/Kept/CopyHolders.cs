@@ -40,9 +40,15 @@ internal sealed class CopyHolders(NodeContext node, IMemberView members, Predica
         return lasting;
     }
 
+    /// <returns>The live members to which a node that leaves can hand files over, ephemeral ones included.</returns>
+    public List<Holder> Heirs() => members
+        .FindOthers(one => one is { Status: MemberStatus.Alive, Release.TakesOverFiles: true } && HasPlace(one))
+        .ConvertAll<Holder>(static one => new(one.Name, one.Tags, one));
+
+    private bool CanHold(ClusterMember member) => member.Info.Lifetime != NodeLifetime.Ephemeral && HasPlace(member);
+
     // An embedded node has no place for files.
-    private bool CanHold(ClusterMember member) =>
-        member.Info.Lifetime != NodeLifetime.Ephemeral && mayHaveStore(member) && !EmbeddedTag.IsIn(member.Tags);
+    private bool HasPlace(ClusterMember member) => mayHaveStore(member) && !EmbeddedTag.IsIn(member.Tags);
 }
 
 /// <param name="Member">Null for this node.</param>

@@ -4,7 +4,7 @@ using Serf.Primitives;
 
 namespace Serf.Cluster.Kept;
 
-/// <summary>Fetches the files of a record without running it, one time after another.</summary>
+/// <summary>Fetches the files of a record or a job without running it, one time after another.</summary>
 internal sealed class KeptFetch(NodeContext node, FileExchange files)
 {
     private FileClaim? _claim;
@@ -17,6 +17,7 @@ internal sealed class KeptFetch(NodeContext node, FileExchange files)
         FileClaim claim = new(record, isReplaceable: false, ended => node.Later(at => End(ended, onEnded, at)))
         {
             IsForProgram = false,
+            IsForJobCopy = record.Keep is null,
         };
         _claim = claim;
         node.Later(at => files.Claim(claim, at));

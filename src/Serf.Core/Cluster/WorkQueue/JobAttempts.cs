@@ -33,8 +33,7 @@ internal sealed class JobConsumer(IJobHandler handler)
 /// The jobs that this node's handlers hold, and what follows from their runs: a completion, a retry, or the
 /// end as a failed job (<c>docs/protocol/queue.md#attempts</c>).
 /// </summary>
-internal sealed class JobAttempts(
-    NodeContext node, QueuePeers peers, JobTable table, JobUpdater updater, JobClassifier classifier)
+internal sealed class JobAttempts(NodeContext node, QueuePeers peers, JobTable table, JobUpdater updater)
     : NodePart(node)
 {
     /// <summary>A job is given up when this many nodes have died while they held it.</summary>
@@ -129,7 +128,7 @@ internal sealed class JobAttempts(
                 Reason = ByteString.FromText(reason),
             },
             now);
-        ReportIfFailed(job, now);
+        ReportIfFailed(job);
     }
 
     /// <inheritdoc cref="IWorkQueue.Release"/>
@@ -186,7 +185,7 @@ internal sealed class JobAttempts(
                     Reason = ReasonOf(outcome, last.Reason),
                 },
                 now);
-            ReportIfFailed(job, now);
+            ReportIfFailed(job);
 
             // A client may be waiting at the sender.
             if (isOver)
@@ -379,7 +378,7 @@ internal sealed class JobAttempts(
         return table.Find(job.Id) == job && job.State.Phase == JobPhase.Running && job.State.Node == Self;
     }
 
-    private void ReportIfFailed(Job job, Instant now)
+    private void ReportIfFailed(Job job)
     {
         if (job.State.Phase != JobPhase.Failed)
         {
@@ -390,16 +389,6 @@ internal sealed class JobAttempts(
             LogLevel.Err,
             $"serf: Work queue: job {job.Queue.Name} {job.Id} is kept as failed: "
             + GoText.Quote(job.State.Reason.Span));
-        if (job.Queue.Failed.Count > Limits.FailedJobCountMax)
-        {
-            Job oldest = job.Queue.Failed.Min!;
-            classifier.LostCount++;
-            Node.Log.Write(
-                LogLevel.Warn,
-                $"serf: Work queue: dropping failed job {oldest.Queue.Name} {oldest.Id}: a queue keeps "
-                + $"{Limits.FailedJobCountMax} failed jobs");
-            updater.Publish(new JobCompletion(oldest.Id, JobOutcome.Skipped, Self, Node.WallTime), now);
-        }
     }
 }
 

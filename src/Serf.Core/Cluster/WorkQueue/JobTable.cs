@@ -32,7 +32,7 @@ internal sealed partial class JobTable(long room)
     /// <summary>The sum of <see cref="DelayedJobs.Count"/>.</summary>
     public int DelayedCount { get; private set; }
 
-    public DelayedFiles DelayedFiles { get; } = new();
+    public JobFiles JobFiles { get; } = new();
 
     public CompletionIndex Completions { get; } = new(room / 32);
 
@@ -89,14 +89,12 @@ internal sealed partial class JobTable(long room)
         .Concat(queue.Waiting?.Copies.Select(static copy => copy.Event) ?? []));
 
     /// <summary>The IDs of the files that open jobs have.</summary>
-    /// <param name="withDelays">False leaves out the jobs that were sent with a delay.</param>
-    public HashSet<ByteString> FileIds(bool withDelays = true)
+    public HashSet<ByteString> FileIds()
     {
         HashSet<ByteString> ids = new(ByteString.Comparer);
         foreach (JobQueue queue in Queues.FindAll(static one => one.IsDeclared))
         {
-            ids.UnionWith(queue.WithFiles.Where(job => withDelays || !job.HasDelay)
-                .Select(static job => job.Files!.Id));
+            ids.UnionWith(queue.WithFiles.Select(static job => job.Files!.Id));
         }
 
         return ids;
@@ -384,15 +382,15 @@ internal sealed partial class JobTable(long room)
             Place(queue.WithFiles, job, isAdded);
         }
 
-        if (moves && job is { HasDelay: true, Files: not null })
+        if (moves && job.Files is not null)
         {
             if (isAdded)
             {
-                DelayedFiles.Add(job);
+                JobFiles.Add(job);
             }
             else
             {
-                DelayedFiles.Remove(job);
+                JobFiles.Remove(job);
             }
         }
 

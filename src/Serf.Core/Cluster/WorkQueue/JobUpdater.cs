@@ -18,6 +18,9 @@ internal sealed class JobUpdater(
     NodeContext node, UserEventState eventState, JobTable table, LeaseGrantor grantor, JobUpdateReplicator replicator,
     StoreWriter? writer, Action<Job, Instant> onChanged, Action<Job, Instant> onEnded)
 {
+    // Comparing tables brings the states that are forgotten.
+    private const int EarlyFailureCountMax = 10_000;
+
     private readonly ByteBuffer _unwritten = new();
 
     // Jobs whose tombstones have come before their completions. Only a completion says whether a job has succeeded.
@@ -235,7 +238,7 @@ internal sealed class JobUpdater(
 
     private void KeepEarlyFailure(EventId id, JobState state)
     {
-        if (_earlyFailures.Count >= Limits.FailedJobCountMax)
+        if (_earlyFailures.Count >= EarlyFailureCountMax)
         {
             _earlyFailures.Clear();
         }

@@ -1,3 +1,5 @@
+using System.Collections.Generic;
+
 namespace Serf.Cluster.WorkQueue;
 
 /// <summary>What a node knows about a queue, for its alarms.</summary>
@@ -14,6 +16,9 @@ internal sealed record QueueCondition(QueueSummary Summary)
 
     /// <inheritdoc cref="WorkerGrace.LastWorker"/>
     public string LastWorker { get; init; } = "";
+
+    /// <summary>The nodes on which different commands share its jobs.</summary>
+    public List<string> SharingNodes { get; init; } = [];
 }
 
 /// <summary>The last failure of a job.</summary>

@@ -5,7 +5,8 @@ using Serf.Primitives;
 namespace Serf.Cluster.WorkQueue;
 
 /// <summary>Tells the <see cref="QueueCondition"/> of each queue, and notes when workers go.</summary>
-internal sealed class QueueConditions(NodeContext node, QueuePeers peers, JobTable table, IJobQueues queues)
+internal sealed class QueueConditions(
+    NodeContext node, QueuePeers peers, JobTable table, WorkerRegistry registry, IJobQueues queues)
 {
     /// <summary>Ordered by name. Events without a handler are no jobs yet, so their names are left out.</summary>
     public List<QueueCondition> List(Instant now) =>
@@ -64,6 +65,7 @@ internal sealed class QueueConditions(NodeContext node, QueuePeers peers, JobTab
             IsWorkerOverdue = JobQueue.LongestOpen(queue.Open) is { } oldest
                 && queue.Grace.IsOver(JobDelays.OpenSince(oldest, node, now), now),
             LastWorker = queue.Grace.LastWorker.ToString(),
+            SharingNodes = registry.NodesSharing(queue),
         };
     }
 

@@ -4,7 +4,7 @@ using System.Collections.Generic;
 namespace Serf.Cluster.WorkQueue;
 
 /// <summary>
-/// Lets the jobs of a queue that await a retry share their reasons and their lists of workers. After an outage these
+/// Lets the jobs of a queue that have failed share their reasons and their lists of workers. After an outage these
 /// are equal in thousands of jobs, and would take more memory than small payloads do.
 /// </summary>
 internal sealed class RecentFailures

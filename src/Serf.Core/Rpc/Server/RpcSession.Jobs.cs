@@ -43,8 +43,16 @@ internal sealed partial class RpcSession
             return;
         }
 
+        EventId after = default;
+        if (request.After is { Length: > 0 } last
+            && (request.State == RpcJob.Delayed || !EventId.TryParse(last, out after)))
+        {
+            Reject("'After' must be the ID of a job, and does not work with the state 'delayed'");
+            return;
+        }
+
         int limit = request.Limit is > 0 and < Limits.RpcJobCountMax ? request.Limit : Limits.RpcJobCountMax;
-        List<JobInfo> found = Queues.ListJobs(request.Name, request.State, limit + 1);
+        List<JobInfo> found = Queues.ListJobs(request.Name, request.State, limit + 1, after);
         List<RpcJob> jobs = [];
         for (int size = 0; jobs.Count < Math.Min(found.Count, limit) && size < JobsSizeMax;)
         {

@@ -363,6 +363,8 @@ internal enum SerfMessageType : byte
     KeptTable = 225,
     TreeEvent = 226,
     TreeReceipt = 227,
+    CopyRequest = 228,
+    CopyResponse = 229,
 }
 
 /// <summary>

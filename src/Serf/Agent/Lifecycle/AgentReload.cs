@@ -33,7 +33,7 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
         Action<ReloadReply, Instant> response = agent.ReloadRequests.Take();
         log.Console.Output("Reloading configuration...");
         Keyring? keys = LoadKeys(started);
-        if (Load(arguments, keys) is not { } options)
+        if (Load(arguments, current, keys) is not { } options)
         {
             agent.RejectReload(ReloadReply.Of(ReloadReply.Failed, _errors, _warnings), response);
             return current;
@@ -94,12 +94,13 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
     }
 
     /// <returns>Null if the configuration cannot be used.</returns>
-    private AgentOptions? Load(AgentArguments arguments, Keyring? keys)
+    private AgentOptions? Load(AgentArguments arguments, AgentOptions current, Keyring? keys)
     {
         try
         {
             AgentOptions options = AgentOptions.Load(arguments, AgentMachine.Local);
             GossipKeys.CheckSigners(options, keys);
+            SharedQueues.ThrowIfAdded(current.Config, options.Config);
             if (agent.HasStore || !(options.TakesJobs || options.Config.Has(Settings.RunSigners)))
             {
                 return options;

@@ -32,6 +32,19 @@ internal sealed class GracefulLeave(
     private int _leavingCount;
     private bool _isRetiring;
 
+    /// <summary>See <see cref="SerfNode.StrandedWork"/>. Any thread may read it once the node is shut down.</summary>
+    public string? StrandedWork { get; private set; }
+
+    /// <summary>The node is about to shut down.</summary>
+    public void RecordStrandedWork(Instant now)
+    {
+        StrandedWork = node.StrandedWork(now);
+        if (StrandedWork is not null)
+        {
+            log.Write(LogLevel.Err, $"agent: Stopping, although {StrandedWork}. Keep its event store");
+        }
+    }
+
     /// <summary>Takes the time that jobs get from new settings.</summary>
     public void Configure(AgentOptions options, List<HandlerRule> rules)
     {
@@ -69,7 +82,8 @@ internal sealed class GracefulLeave(
     /// <summary>Call this once another agent can start, because that may be a client's next step.</summary>
     public void AnswerClients(Instant now)
     {
-        _unanswered.ForEach(onCompleted => onCompleted(null, 0, now));
+        string? error = StrandedWork is null ? null : $"the node has left, but {StrandedWork}. Keep its event store";
+        _unanswered.ForEach(onCompleted => onCompleted(error, 0, now));
         _unanswered.Clear();
     }
 
@@ -111,9 +125,10 @@ internal sealed class GracefulLeave(
                 handlers.EndJobs();
 
                 // Clients may add jobs during the wait for the commands, and other members must get those too.
-                node.Commands.Finish(at => node.FinishJobs(_jobEndTimeout, onCompleted, at), now);
+                node.Commands.Finish(at => node.FinishJobs(_jobEndTimeout, onCompleted, at, _isRetiring), now);
             },
-            start);
+            start,
+            _isRetiring);
     }
 
     public void Leave(Instant now, CallCompleted onCompleted)

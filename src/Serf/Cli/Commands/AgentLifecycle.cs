@@ -142,7 +142,7 @@ internal sealed class AgentLifecycle(
             log.Console.ReleaseLog();
             agent.StartRetryJoin();
             agent.StartWatchdog(_manager);
-            int exitCode = WaitForEnd(agent, options);
+            int exitCode = RunToEnd(agent, options);
             signals.Settle(exitCode);
             return exitCode;
         }
@@ -191,6 +191,12 @@ internal sealed class AgentLifecycle(
         }
 
         log.Console.Information(JoinRetry.EndText(joined));
+    }
+
+    private int RunToEnd(SerfAgent agent, AgentOptions options)
+    {
+        int exitCode = WaitForEnd(agent, options);
+        return exitCode == 0 && agent.StopsWithStrandedWork() ? Failure : exitCode;
     }
 
     private int WaitForEnd(SerfAgent agent, AgentOptions options)

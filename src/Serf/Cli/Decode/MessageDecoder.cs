@@ -255,6 +255,8 @@ internal static class MessageDecoder
             SerfMessageType.Indirect => ("indirect", ReadOwn(type, body, decoded)),
             SerfMessageType.PieceRequest => ("fileRequest", ReadOwn(type, body, decoded)),
             SerfMessageType.PieceResponse => ("filePiece", ReadFilePiece(message, decoded)),
+            SerfMessageType.CopyRequest => ("copyRequest", ReadOwn(type, body, decoded)),
+            SerfMessageType.CopyResponse => ("copyResponse", ReadOwn(type, body, decoded)),
             SerfMessageType.Call => ("call", ReadOwn(type, body, decoded, depth)),
             SerfMessageType.EventBatch => ("eventBatch", ReadOwn(type, body, decoded)),
             SerfMessageType.KeptTable => ("keptTable", ReadOwn(type, body, decoded)),
@@ -489,8 +491,8 @@ internal static class MessageDecoder
             SerfMessageType.EventBatch => ReadBatch(body),
             SerfMessageType.TreeEvent => ReadTreeEvent(body, depth),
             SerfMessageType.TreeReceipt => ReadTreeReceipt(body),
-            SerfMessageType.KeptTable or SerfMessageType.RetiredVoteRequest or SerfMessageType.RetiredVoteResponse =>
-                [new("Size", (long)body.Length)],
+            SerfMessageType.KeptTable or SerfMessageType.RetiredVoteRequest or SerfMessageType.RetiredVoteResponse
+                or SerfMessageType.CopyRequest or SerfMessageType.CopyResponse => [new("Size", (long)body.Length)],
             SerfMessageType.PieceRequest when PieceRequest.Read(body) is { } request =>
             [
                 new("ID", request.Id.Span.ToArray()),

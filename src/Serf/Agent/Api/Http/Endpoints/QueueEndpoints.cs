@@ -32,7 +32,7 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
     {
         int limit = UsualJobCount;
         string state = request.Parameters.Take("state").ToString();
-        HttpError? error = request.Parameters.Take("limit", Limits.FailedJobCountMax, ref limit)
+        HttpError? error = request.Parameters.Take("limit", Limits.RpcJobCountMax, ref limit)
             ?? (RpcJob.PhaseOf(state) is null && state.Length > 0
                 ? new HttpError(400, "state must be waiting, delayed, running or failed")
                 : request.Parameters.Rest() ?? ErrorOf(Queues(request).FindQueue(request.Name)));

@@ -11,9 +11,9 @@ using static Serf.Core.Tests.Cluster.WorkQueue.DelayScenario;
 
 namespace Serf.Core.Tests.Cluster.WorkQueue;
 
-/// <summary>The holders of <c>docs/protocol/queue.md#files-of-delayed-jobs</c>.</summary>
+/// <summary>The holders of <c>docs/protocol/queue.md#files-of-jobs</c>.</summary>
 [Trait("Category", "Long")]
-public sealed class DelayFilesTests
+public sealed class JobFilesTests
 {
     private const string Warning = "its files stay only on this node, because no other live member may hold a copy";
 
@@ -85,6 +85,63 @@ public sealed class DelayFilesTests
         Assert.InRange(HoldersOf(files).Count, 3, 5);
         Cancel(second);
         Assert.Equal([_mail.Sender], HoldersOf(files));
+    }
+
+    [Fact]
+    public void A_waiting_job_runs_with_its_files_after_its_sender_has_died()
+    {
+        SentFiles files = SendWithoutWorker(out SentJob job);
+        _mail.Run(2);
+
+        _mail.Sender.IsRetired = true;
+        _mail.Sender.Agent!.Kill(isPowerLost: true);
+
+        AssertRunsWithFiles(job, files);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_sender_that_leaves_at_once_hands_the_files_over(bool areOthersEphemeral)
+    {
+        _mail.Worker.Lifetime = _mail.Third.Lifetime = areOthersEphemeral ? NodeLifetime.Ephemeral : NodeLifetime.Lasting;
+        SentFiles files = SendWithoutWorker(out SentJob job);
+
+        Assert.Null(FinishSender());
+        _mail.Sender.IsRetired = true;
+        _mail.Sender.Agent!.Kill(isPowerLost: true);
+
+        AssertRunsWithFiles(job, files);
+    }
+
+    [Fact]
+    public void A_member_without_room_is_passed_over()
+    {
+        _mail.Third.FileStoreSize = 100_000;
+        _mail.Worker.Lifetime = NodeLifetime.Ephemeral;
+        SentFiles files = SendWithoutWorker(out _);
+
+        Assert.Null(FinishSender());
+        Assert.Equal([_mail.Sender, _mail.Worker], HoldersOf(files));
+    }
+
+    [Theory]
+    [InlineData("no room")]
+    [InlineData("release 1.24")]
+    [InlineData("cut off")]
+    public void A_sender_whose_files_no_member_takes_says_so(string cause)
+    {
+        foreach (Machine other in (Machine[])[_mail.Worker, _mail.Third])
+        {
+            other.Lifetime = NodeLifetime.Ephemeral;
+            other.FileStoreSize = cause == "no room" ? 100_000 : other.FileStoreSize;
+            other.AnnouncedRelease = cause == "release 1.24" ? new ProgramRelease(1, 24, 0) : other.AnnouncedRelease;
+        }
+
+        SendWithoutWorker(out _);
+        _mail.Cluster.Isolate([_mail.Sender.Slot], seconds: cause == "cut off" ? 100 : 0);
+
+        Assert.Equal("no other member has confirmed that it stores the files of 1 job", FinishSender());
     }
 
     [Fact]
@@ -197,6 +254,35 @@ public sealed class DelayFilesTests
     }
 
     private static EventTarget With(SentFiles files, EventTarget target) => target.With(new EventFiles(files.Id));
+
+    private SentFiles SendWithoutWorker(out SentJob job)
+    {
+        _mail.Form();
+        _mail.Worker.Handlers.Clear();
+        _mail.Worker.Agent!.Reload();
+        SentFiles files = Upload(3_000_000, 10);
+        job = _mail.Send(_mail.Order(With(files, Target(0))));
+        return files;
+    }
+
+    /// <returns>What the sender says is stranded when it is ready to retire.</returns>
+    private string? FinishSender()
+    {
+        bool isFinished = false;
+        SimAgent agent = _mail.Sender.Agent!;
+        agent.Enter(node => node.FinishJobs(TimeSpan.FromSeconds(20), _ => isFinished = true, _mail.Now, retires: true));
+        _mail.Cluster.RunUntil(() => isFinished ? null : "the sender still waits", seconds: 60, step: 0.001);
+        return agent.Host.Serf.StrandedWork(_mail.Now);
+    }
+
+    private void AssertRunsWithFiles(SentJob job, SentFiles files)
+    {
+        _mail.Program = run => Assert.Null(FileChecker.ComplaintAbout(run, files));
+        _mail.Worker.Handlers.Add("one:mail=work");
+        _mail.Worker.Agent!.Reload();
+        _mail.Run(60);
+        Assert.Single(_mail.StartsOf(job));
+    }
 
     private SentFiles Upload(params int[] sizes)
     {

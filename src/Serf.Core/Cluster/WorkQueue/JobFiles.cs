@@ -3,12 +3,12 @@ using Serf.Primitives;
 
 namespace Serf.Cluster.WorkQueue;
 
-/// <summary>The jobs that have files and were sent with a delay, also once they are due or have failed.</summary>
-internal sealed class DelayedFiles
+/// <summary>The jobs that have files: the delayed, the open and the failed ones.</summary>
+internal sealed class JobFiles
 {
     private readonly Dictionary<ByteString, int> _counts = new(ByteString.Comparer);
 
-    public JobSet Jobs { get; } = [];
+    public JobSet All { get; } = [];
 
     /// <summary>The new and the retried jobs. The holder of copies takes them out.</summary>
     public JobSet Added { get; } = [];
@@ -20,14 +20,14 @@ internal sealed class DelayedFiles
 
     public void Add(Job job)
     {
-        Jobs.Add(job);
+        All.Add(job);
         Added.Add(job);
         _counts[job.Files!.Id] = _counts.GetValueOrDefault(job.Files.Id) + 1;
     }
 
     public void Remove(Job job)
     {
-        Jobs.Remove(job);
+        All.Remove(job);
         Added.Remove(job);
         ByteString files = job.Files!.Id;
         if (--_counts[files] == 0)

@@ -1,0 +1,151 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Files;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
+using Serf.Swim.PushPull;
+
+namespace Serf.Cluster.Kept;
+
+/// <summary>
+/// Before a node leaves, has a member confirm a copy of the files of each job
+/// (<c>docs/protocol/queue.md#handing-files-over</c>). It asks one member at a time.
+/// </summary>
+internal sealed class FileHandover(
+    NodeContext node, CopyHolders holders, JobCopies copies, JobFiles jobs, FileExchange files, PeerClient peers)
+    : NodePart(node)
+{
+    private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(50);
+
+    // A member that fetches nothing for this long is not asked again.
+    private static readonly TimeSpan _stallMax = TimeSpan.FromSeconds(10);
+
+    // The IDs of the files that a member has confirmed, and the members that have refused others.
+    private readonly HashSet<ByteString> _stored = new(ByteString.Comparer);
+    private readonly HashSet<(ByteString Member, ByteString Files)> _refusals = [];
+    private readonly HashSet<ByteString> _stalled = new(ByteString.Comparer);
+
+    // The member that is asked, what it has said last, and since when.
+    private (ByteString Member, ulong Progress, Instant Since) _asked;
+    private bool _hasBegun;
+
+    /// <summary>A member may still take files that none has confirmed.</summary>
+    public bool IsBusy { get; private set; }
+
+    /// <summary>The jobs whose files this node may be the only one to have. 0 unless it leaves.</summary>
+    public int UnconfirmedCount => _hasBegun ? Unconfirmed().Count() : 0;
+
+    /// <summary>The node is not going to return. A further call also covers the jobs that have come since.</summary>
+    public void Begin(Instant now)
+    {
+        _hasBegun = true;
+        if (!IsBusy && Unconfirmed().Any())
+        {
+            IsBusy = true;
+            _asked = default;
+            DueAt = now;
+        }
+    }
+
+    /// <summary>Answers a member that leaves.</summary>
+    public void Respond(CopyRequest request, StreamCall call, Instant now)
+    {
+        List<CopyStatus> statuses =
+            request.Jobs.ConvertAll(id => _hasBegun ? CopyStatus.Refused : copies.Offer(id, now));
+        using ByteBuffer message = new();
+        new CopyResponse(copies.Progress, statuses).Write(message);
+        call.Respond(message.Written);
+    }
+
+    public override void Advance(Instant now)
+    {
+        DueAt = Instant.Never;
+        List<Holder> heirs = holders.Heirs().FindAll(heir => !_stalled.Contains(heir.Name));
+        List<(Job Job, ClusterMember? Heir)> next =
+        [
+            .. Unconfirmed().DistinctBy(static job => job.Files!.Id, ByteString.Comparer)
+                .Select(job => (Job: job, Heir: HeirOf(job, heirs)))
+                .Where(static one => one.Heir is not null)
+                .Take(CopyRequest.JobCountMax),
+        ];
+        IsBusy = next.Count > 0;
+        if (next is [(_, { } heir), ..])
+        {
+            Ask(heir, next.FindAll(one => one.Heir == heir).ConvertAll(static one => one.Job), now);
+        }
+    }
+
+    private IEnumerable<Job> Unconfirmed() =>
+        jobs.All.Where(job => !_stored.Contains(job.Files!.Id) && files.MayHave(job.Files.Id));
+
+    /// <summary>The ranks are those of the holders, so the first member most likely has the files already.</summary>
+    /// <returns>Null if no member is left that may hold the files.</returns>
+    private ClusterMember? HeirOf(Job job, List<Holder> heirs)
+    {
+        UserEvent sent = job.Event;
+        ByteString id = job.Files!.Id;
+        IEnumerable<Holder> fit = heirs.Where(one => !_refusals.Contains((one.Name, id)) && copies.MayHold(one, sent));
+        return CopyHolders.Choose(fit, id, static one => one.Member!.Lifetime != NodeLifetime.Ephemeral)
+            .FirstOrDefault()?.Member;
+    }
+
+    private void Ask(ClusterMember member, List<Job> offered, Instant now)
+    {
+        List<ByteString> ids = offered.ConvertAll(static job => job.Files!.Id);
+        using ByteBuffer message = new();
+        new CopyRequest(offered.ConvertAll(static job => job.Id)).Write(message);
+        if (_asked.Member != member.Name)
+        {
+            _asked = (member.Name, 0, now);
+        }
+
+        if (!peers.Call(member, message.Written, now, (outcome, at) => Handle(member.Name, ids, outcome.Response, at)))
+        {
+            Handle(member.Name, ids, message: null, now);
+        }
+    }
+
+    private void Handle(ByteString member, List<ByteString> ids, ByteBuffer? message, Instant now)
+    {
+        CopyResponse? response = message is null ? null : CopyResponse.Read(message.Written);
+        message?.Dispose();
+        DueAt = now + _interval;
+        if (response is not null && response.Statuses.Count == ids.Count)
+        {
+            Record(member, ids, response, now);
+        }
+
+        if (now >= _asked.Since + _stallMax)
+        {
+            _stalled.Add(member);
+        }
+    }
+
+    private void Record(ByteString member, List<ByteString> ids, CopyResponse response, Instant now)
+    {
+        foreach ((ByteString id, CopyStatus status) in ids.Zip(response.Statuses))
+        {
+            if (status == CopyStatus.Stored)
+            {
+                _stored.Add(id);
+            }
+            else if (status == CopyStatus.Refused)
+            {
+                _refusals.Add((member, id));
+            }
+        }
+
+        if (response.Progress != _asked.Progress || response.Statuses.Exists(static one => one != CopyStatus.Pending))
+        {
+            _asked = (member, response.Progress, now);
+        }
+
+        if (!response.Statuses.Contains(CopyStatus.Pending))
+        {
+            DueAt = now;
+        }
+    }
+}
