@@ -33,6 +33,11 @@ internal sealed partial class HttpTarget : FuzzTarget
         "GET /v1/events?type=user:a,run&members=true HTTP/1.1\nHost: a\nLast-Event-ID: 1-00000000000000ff\n\n",
         "GET /v1/events/1-00000000000000ff?wait=1s HTTP/1.1\nHost: a\n\n",
         "POST /v1/event/a%20b?coalesce=false&expires=1m HTTP/1.1\nHost: a\nExpect: 100-continue\nContent-Length: 2\n\nv1",
+        "POST /v1/event/a HTTP/1.1\nHost: a\nTransfer-Encoding: chunked\n\n2\nv1\nA;x=y\n0123456789\n0\nSum: 1\n\n"
+            + "GET /healthz?_=1 HTTP/1.1\nHost: a\n\n",
+        "POST /v1/event/a?wait=1s HTTP/1.1\nHost: a\nTransfer-Encoding: chunked\nExpect: 100-continue\n\n01\na\n0\n\n",
+        "POST /v1/event/a HTTP/1.1\nHost: a\nIdempotency-Key: \"k\"\nContent-Encoding: identity\n"
+            + "traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01\n\n",
         "POST /v1/query/load?node=a&tag=b=c&timeout=1s&ack=true HTTP/1.1\nHost: a\nContent-Length: 0\n\n",
         "OPTIONS * HTTP/1.1\nHost: a\n\nGET http://a:1/v1/members/a HTTP/1.1\nHost: b\n\n",
         "GET /v1/members?near=a&version=0&wait=1s HTTP/1.1\nHost: a\n\nGET /v1/targets?port=9100 HTTP/1.0\n\n",
@@ -97,7 +102,8 @@ internal sealed partial class HttpTarget : FuzzTarget
         session.Closed();
         FuzzException.Check(!session.WantsInput, "a session that has ended wants more");
         string answers = Encoding.Latin1.GetString([.. output.Units.SelectMany(unit => unit)]);
-        return Varying().Replace(answers, "") + string.Join('\n', agent.Calls) + output.IsClosed;
+        return Varying().Replace(answers, "") + string.Join('\n', agent.Calls) + output.IsClosed
+            + Convert.ToHexString(agent.LastEvent.Payload ?? []);
     }
 
     // The time, measurements, and the word that a client waits for only if its body is late.

@@ -39,6 +39,10 @@ internal static class TraceMark
         return true;
     }
 
+    /// <summary>Whether a text from any tracer can be passed on. IDs of zero are not valid, and mean a key.</summary>
+    public static bool IsValid(ReadOnlySpan<byte> text) =>
+        IsTrace(text) && text[3..35].ContainsAnyExcept((byte)'0') && text[36..52].ContainsAnyExcept((byte)'0');
+
     /// <param name="marked">A name with a <see cref="SenderMark"/>.</param>
     /// <param name="trace">See <see cref="IsTrace"/>.</param>
     public static ByteString AddTo(ReadOnlySpan<byte> marked, ReadOnlySpan<byte> trace) =>

@@ -10,6 +10,9 @@ namespace Serf.Host;
 /// <summary>Receives the accepted connections. Node thread only.</summary>
 internal interface IAcceptOwner
 {
+    /// <summary>A connection waits. If the answer is false, it goes on waiting, and the question comes again.</summary>
+    bool WantsConnection(Instant now) => true;
+
     /// <summary>The socket belongs to the owner.</summary>
     void Accepted(Socket socket, Instant now);
 
@@ -31,6 +34,9 @@ internal sealed class AcceptLoop : ILoopTimer
     public const int AcceptFailureLogCountMax = 10;
 
     private static readonly Backoff _backoff = new(TimeSpan.FromMilliseconds(5), TimeSpan.FromSeconds(1));
+
+    // How long an owner that wants no connection is left alone.
+    private static readonly TimeSpan _ownerPause = TimeSpan.FromMilliseconds(10);
 
     private readonly IAcceptOwner _owner;
     private readonly Socket _listener;
@@ -105,6 +111,13 @@ internal sealed class AcceptLoop : ILoopTimer
 
     private void Accept(Instant now)
     {
+        if (!_owner.WantsConnection(now))
+        {
+            _ = _ready.Await(EpollEvents.Nothing);
+            NextDeadline = now + _ownerPause;
+            return;
+        }
+
         Socket accepted;
         try
         {

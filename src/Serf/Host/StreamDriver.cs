@@ -14,6 +14,9 @@ namespace Serf.Host;
 /// </summary>
 internal interface IStreamOwner
 {
+    /// <summary>The most bytes that the next call of <see cref="Received"/> may bring; at least 1.</summary>
+    int ReadSizeMax => int.MaxValue;
+
     /// <summary>The dial has succeeded.</summary>
     void Connected(StreamDriver stream, Instant now)
     {
@@ -315,7 +318,7 @@ internal sealed class StreamDriver
     private void Receive(Instant now)
     {
         _input ??= GC.AllocateUninitializedArray<byte>(ReadSize);
-        int error = Libc.Read(Descriptor, _input, out int size);
+        int error = Libc.Read(Descriptor, _input.AsSpan(0, Math.Min(ReadSize, _owner.ReadSizeMax)), out int size);
         if (error == Libc.ErrorTryAgain)
         {
             return;

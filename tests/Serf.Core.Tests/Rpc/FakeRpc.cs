@@ -144,8 +144,12 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
     public EventRejectionKind RefusalKind { get; set; }
 
+    /// <summary>The request of the last call of <see cref="Publish"/>.</summary>
+    public EventRequest LastEvent { get; private set; }
+
     public void Publish(EventRequest request, Action<EventReceipt, EventRejection?> sent)
     {
+        LastEvent = request;
         Calls.Add("publish " + request.Name);
         sent(new EventReceipt(new EventId(5, 6)), Refused());
     }

@@ -12,6 +12,9 @@ internal interface IClientSession
     /// <summary>False while the connection need not be read.</summary>
     bool WantsInput { get; }
 
+    /// <summary>The most bytes that it wants at a time; at least 1.</summary>
+    int ReadSizeMax => int.MaxValue;
+
     /// <summary>When <see cref="Advance"/> has something to do.</summary>
     Instant NextDeadline { get; }
 

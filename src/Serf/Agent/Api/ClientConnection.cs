@@ -61,6 +61,8 @@ internal sealed class ClientConnection : IRpcOutput, IStreamOwner
 
     public string ClientText { get; }
 
+    int IStreamOwner.ReadSizeMax => Session.ReadSizeMax;
+
     /// <summary>Starts reading.</summary>
     public void Start() => _driver.Read();
 

@@ -48,6 +48,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
     private readonly List<ClientConnection> _ended = [];
     private readonly List<ClientConnection> _unsent = [];
     private readonly ManualResetEventSlim _allClosed = new();
+    private readonly RateLimiter _queueWarnings = new(1);
     private Instant _pausedUntil = Instant.Never;
     private Instant _sendAt;
     private Instant _sweepAt = Instant.Never;
@@ -93,8 +94,8 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
     /// <summary>Interval of <see cref="IClientSession.Advance"/> for all clients; zero for never.</summary>
     protected virtual TimeSpan SweepInterval => TimeSpan.Zero;
 
-    /// <summary>Sent to a client for which there is no room.</summary>
-    protected virtual ReadOnlySpan<byte> Rejection => default;
+    /// <summary>A client for which there is no room waits in the kernel's queue, and is not refused.</summary>
+    protected virtual bool QueuesClients => false;
 
     /// <summary>Starts to accept clients.</summary>
     public void Start() => _acceptLoop.Start();
@@ -155,14 +156,29 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
         }
     }
 
+    bool IAcceptOwner.WantsConnection(Instant now)
+    {
+        if (!QueuesClients || FindsRoom(now))
+        {
+            return true;
+        }
+
+        if (_queueWarnings.TryTake(now))
+        {
+            _log.Write(LogLevel.Warn, LogPrefix + "Too many clients, new ones have to wait");
+        }
+
+        return false;
+    }
+
     void IAcceptOwner.Accepted(Socket socket, Instant now)
     {
-        if (!HasRoom(now) && !(TryMakeRoom(now) && HasRoom(now)))
+        if (!FindsRoom(now))
         {
             _log.Write(
                 LogLevel.Warn,
                 LogPrefix + "Too many clients, refused: " + ClientListener.Describe(socket));
-            Reject(socket);
+            socket.Dispose();
             return;
         }
 
@@ -223,26 +239,6 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
         _sweepAt = _connections.Count == 0 ? Instant.Never : now + SweepInterval;
     }
 
-    // The refusal is so short that the kernel accepts it immediately. It is sent before the connection ends.
-    private void Reject(Socket socket)
-    {
-        try
-        {
-            if (!Rejection.IsEmpty)
-            {
-                socket.Blocking = false;
-                _ = socket.Send(Rejection, SocketFlags.None, out _);
-                socket.Shutdown(SocketShutdown.Send);
-            }
-        }
-        catch (SocketException)
-        {
-            // The client has disconnected.
-        }
-
-        socket.Dispose();
-    }
-
     private void SendUnsent(Instant now)
     {
         if (_unsent.Count == 0 || now < _sendAt)
@@ -254,6 +250,8 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
         _unsent.ForEach(static connection => connection.Flush());
         _unsent.Clear();
     }
+
+    private bool FindsRoom(Instant now) => HasRoom(now) || (TryMakeRoom(now) && HasRoom(now));
 
     // A closing connection counts, too, because it may still buffer answers for a slow client.
     private bool HasRoom(Instant now)

@@ -83,12 +83,25 @@ internal static unsafe partial class Libc
         return error;
     }
 
+    // RLIMIT_NOFILE
+    private const int OpenFiles = 7;
+
     /// <summary>How many descriptors the process may have open; null if that is not known.</summary>
     public static ulong? DescriptorLimit()
     {
-        const int OpenFiles = 7;
         ulong* softAndHard = stackalloc ulong[2];
         return GetLimit(OpenFiles, softAndHard) == 0 ? softAndHard[0] : null;
+    }
+
+    /// <summary>Allows at least so many open descriptors, as far as the hard limit permits.</summary>
+    public static void RaiseDescriptorLimit(ulong count)
+    {
+        ulong* softAndHard = stackalloc ulong[2];
+        if (GetLimit(OpenFiles, softAndHard) == 0 && softAndHard[0] < count)
+        {
+            softAndHard[0] = Math.Min(count, softAndHard[1]);
+            _ = SetLimit(OpenFiles, softAndHard);
+        }
     }
 
     /// <summary>Whether a call failed because the kernel does not have it, or a sandbox forbids it.</summary>
@@ -205,6 +218,9 @@ internal static unsafe partial class Libc
 
     [LibraryImport("libc", EntryPoint = "getrlimit")]
     private static partial int GetLimit(int resource, ulong* limits);
+
+    [LibraryImport("libc", EntryPoint = "setrlimit")]
+    private static partial int SetLimit(int resource, ulong* limits);
 
     [LibraryImport("libc", EntryPoint = "waitpid", SetLastError = true)]
     public static partial int WaitProcess(int process, int* status, int options);

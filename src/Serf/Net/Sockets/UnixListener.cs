@@ -17,7 +17,7 @@ internal sealed class UnixListener
     /// <summary>The mode 0600.</summary>
     public const uint OwnerOnly = 0x180;
 
-    private const int Backlog = 128;
+    private const int Backlog = 4096;
     private static readonly TimeSpan _lockTimeout = TimeSpan.FromSeconds(1);
 
     private readonly string _path;

@@ -18,6 +18,8 @@ internal ref struct HttpHead
     /// <summary>The body of an HTTP request: the largest payload of the RPC port.</summary>
     public const int BodySizeMax = Limits.RpcRequestSizeMax;
 
+    public static readonly HttpError LongBody = new(413, "the body is too long: it can have 1 MiB");
+
     private static readonly SearchValues<byte> _nameBytes = SearchValues.Create(
         "!#$%&'*+-.^_`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"u8);
 
@@ -60,6 +62,9 @@ internal ref struct HttpHead
     /// <summary>How often that header comes. Earlier releases ignore it, so no form of it is refused.</summary>
     public int KeyCount { get; private set; }
 
+    /// <summary>The value of the last header <c>traceparent</c>.</summary>
+    public ReadOnlySpan<byte> Trace { get; private set; }
+
     /// <summary>The client waits for <c>100 Continue</c> before it sends the body.</summary>
     public bool AwaitsContinue { get; private set; }
 
@@ -72,8 +77,19 @@ internal ref struct HttpHead
     /// <summary>Bytes of the head.</summary>
     public int Size { get; private set; }
 
-    /// <summary>Bytes that follow the head.</summary>
+    /// <summary>Bytes that follow the head; 0 if they come in chunks.</summary>
     public int BodySize { get; private set; }
+
+    /// <summary>A <see cref="ChunkedBody"/> follows the head.</summary>
+    public bool IsChunked { get; private set; }
+
+    public static bool HasHeaderName(ReadOnlySpan<byte> line) =>
+        line.IndexOf((byte)':') is > 0 and int colon && !line[..colon].ContainsAnyExcept(_nameBytes);
+
+    /// <summary>A tab does not count.</summary>
+    public static bool HasControlCharacters(ReadOnlySpan<byte> text) =>
+        text.ContainsAnyInRange((byte)0, (byte)8) || text.ContainsAnyInRange((byte)10, (byte)31)
+        || text.Contains((byte)0x7F);
 
     /// <summary>Reads the head at the beginning of the input.</summary>
     /// <param name="error">Why the head is refused; null while more bytes are needed.</param>
@@ -103,6 +119,12 @@ internal ref struct HttpHead
         if (error is null && head.Host.IsNil() && !head.IsOld)
         {
             error = new HttpError(400, "the header Host is missing");
+        }
+
+        // RFC 9112, 6.1: a proxy may see another end of such a request.
+        if (error is null && head.IsChunked && (head._hasLength || head.IsOld))
+        {
+            error = new HttpError(400, "a body in chunks needs HTTP/1.1, and no header Content-Length");
         }
 
         // RFC 9112, 3.2.2: the host in the target overrides the header.
@@ -168,16 +190,15 @@ internal ref struct HttpHead
 
     private HttpError? ReadHeader(ReadOnlySpan<byte> line)
     {
-        int colon = line.IndexOf((byte)':');
-        if (colon <= 0 || line[..colon].ContainsAnyExcept(_nameBytes))
+        if (!HasHeaderName(line))
         {
             return new HttpError(400, "a header has no proper name");
         }
 
+        int colon = line.IndexOf((byte)':');
         ReadOnlySpan<byte> name = line[..colon];
         ReadOnlySpan<byte> value = line[(colon + 1)..].Trim(" \t"u8);
-        if (value.ContainsAnyInRange((byte)0, (byte)8) || value.ContainsAnyInRange((byte)10, (byte)31)
-            || value.Contains((byte)0x7F))
+        if (HasControlCharacters(value))
         {
             return new HttpError(400, "a header contains control characters");
         }
@@ -189,12 +210,13 @@ internal ref struct HttpHead
             6 when Is(name, "expect"u8) => TakeExpect(value),
             9 when Is(name, "serf-page"u8) => TakeOnce("Serf-Page", value, ref Page),
             10 when Is(name, "connection"u8) => TakeConnection(value),
+            11 when Is(name, "traceparent"u8) => TakeTrace(value),
             13 when Is(name, "authorization"u8) => TakeOnce("Authorization", value, ref Authorization),
             13 when Is(name, "last-event-id"u8) => TakeLastEvent(value),
             14 when Is(name, "content-length"u8) => TakeLength(value),
             15 when Is(name, "idempotency-key"u8) => TakeKey(value),
-            17 when Is(name, "transfer-encoding"u8) =>
-                new HttpError(411, "a body needs the header Content-Length"),
+            16 when Is(name, "content-encoding"u8) => CheckContentEncoding(value),
+            17 when Is(name, "transfer-encoding"u8) => TakeTransferEncoding(value),
             _ => null,
         };
     }
@@ -218,9 +240,35 @@ internal ref struct HttpHead
         return null;
     }
 
+    // A worker would get the packed bytes, and nothing would tell it so.
+    private static HttpError? CheckContentEncoding(ReadOnlySpan<byte> value) => value.IsEmpty || Is(value, "identity"u8)
+        ? null
+        : new HttpError(
+            415,
+            "the agent does not unpack bodies: send it unpacked, or without Content-Encoding to keep it packed",
+            "Accept-Encoding: identity\r\n");
+
+    private HttpError? TakeTransferEncoding(ReadOnlySpan<byte> value)
+    {
+        if (IsChunked)
+        {
+            return Twice("Transfer-Encoding");
+        }
+
+        IsChunked = Is(value, "chunked"u8);
+        return IsChunked ? null : new HttpError(501, "the only Transfer-Encoding is chunked");
+    }
+
+    private HttpError? TakeTrace(ReadOnlySpan<byte> value)
+    {
+        Trace = value;
+        return null;
+    }
+
     private HttpError? TakeKey(ReadOnlySpan<byte> value)
     {
-        Key = value;
+        // The header's specification puts the key in quotes, and most clients do not.
+        Key = value is [(byte)'"', .. ReadOnlySpan<byte> quoted, (byte)'"'] ? quoted : value;
         KeyCount++;
         return null;
     }
@@ -259,6 +307,6 @@ internal ref struct HttpHead
         _hasLength = true;
         bool fits = Utf8Parser.TryParse(value, out int size, out _) && size <= BodySizeMax;
         BodySize = fits ? size : 0;
-        return fits ? null : new HttpError(413, "the body is too long");
+        return fits ? null : LongBody;
     }
 }

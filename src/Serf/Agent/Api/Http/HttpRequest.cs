@@ -25,6 +25,9 @@ internal sealed class HttpRequest(HttpSession session, HttpParameters parameters
     /// <inheritdoc cref="HttpHead.KeyCount"/>
     public int KeyCount { get; init; }
 
+    /// <summary>A valid header <c>traceparent</c>; otherwise empty.</summary>
+    public ByteString Trace { get; init; }
+
     public Instant Now { get; init; }
 
     /// <summary>The client has sent the read-only token.</summary>

@@ -33,6 +33,9 @@ internal sealed class HttpRoute(string line, HttpRight right, Func<HttpRequest, 
     /// <summary>The route uses the body. Otherwise a POST must not have a body.</summary>
     public bool TakesBody { get; init; }
 
+    /// <summary>With the parameter <c>wait</c>, the route follows the runs of an event.</summary>
+    public bool FollowsRuns { get; init; }
+
     /// <summary>The header that names the methods, with its line ending.</summary>
     public string Allow => _isPost ? "Allow: POST, OPTIONS\r\n" : "Allow: GET, HEAD, OPTIONS\r\n";
 
@@ -63,11 +66,14 @@ internal sealed class HttpRoute(string line, HttpRight right, Func<HttpRequest, 
                 405, _isPost ? "send it with POST" : "this path is read-only: use GET", Allow);
         }
 
-        // Parameters in the body would be silently ignored.
-        return _isPost && !TakesBody && head.BodySize > 0
-            ? new HttpError(400, "this takes no body: parameters belong in the address")
-            : null;
+        return CheckBody(head.BodySize);
     }
 
-    public HttpError? Respond(HttpRequest request) => response(request);
+    // The size of a body in chunks is known only now.
+    public HttpError? Respond(HttpRequest request) => CheckBody(request.Body?.Length ?? 0) ?? response(request);
+
+    // Parameters in the body would be silently ignored.
+    private HttpError? CheckBody(int size) => _isPost && !TakesBody && size > 0
+        ? new HttpError(400, "this takes no body: parameters belong in the address")
+        : null;
 }

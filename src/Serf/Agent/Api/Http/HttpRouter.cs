@@ -2,6 +2,7 @@ using System;
 using System.Text;
 using Serf.Agent.Api.Http.Endpoints;
 using Serf.Agent.Json;
+using Serf.Cluster;
 using Serf.Cluster.Keys;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -33,6 +34,9 @@ internal sealed class HttpRouter(
     public ByteBuffer Scratch { get; } = new();
 
     public TokenGuard Guard => guard;
+
+    /// <summary>Set before the first client comes.</summary>
+    public HttpRoom Room { get; set; } = new(HttpRoom.ConnectionCountMin);
 
     public Instant Now => agent.Clock;
 
@@ -77,6 +81,20 @@ internal sealed class HttpRouter(
             : null);
     }
 
+    /// <summary>How long a request will follow the runs of an event; zero if it will not.</summary>
+    public TimeSpan WaitOf(in HttpHead head)
+    {
+        TimeSpan wait = TimeSpan.Zero;
+        if (!head.Query.IsEmpty && Find(head.Path, out _) is { FollowsRuns: true }
+            && HttpParameters.Read(head.Query, out HttpParameters parameters) is null)
+        {
+            // The route refuses a wrong value.
+            _ = parameters.Take("wait", ref wait);
+        }
+
+        return wait;
+    }
+
     /// <summary>Answers a request that has passed <see cref="Check"/>.</summary>
     public void Respond(HttpSession session, in HttpHead head, ReadOnlySpan<byte> body, Instant now)
     {
@@ -101,6 +119,7 @@ internal sealed class HttpRouter(
             LastEventId = ByteText.FromBytes(head.LastEventId),
             Key = head.Key.IsEmpty ? default : ByteString.Copy(head.Key),
             KeyCount = head.KeyCount,
+            Trace = TraceMark.IsValid(head.Trace) ? ByteString.Copy(head.Trace) : default,
             Now = now,
             IsReadOnly = AccessOf(route, head) == ClientAccess.ReadOnly,
         });
@@ -134,7 +153,10 @@ internal sealed class HttpRouter(
             new("GET /v1/coordinates", HttpRight.Read, members.ListCoordinates),
             new("GET /v1/targets", HttpRight.Read, members.ListTargets),
             new("GET /v1/events", HttpRight.Read, events.Follow),
-            new("GET /v1/events/*", HttpRight.Read, request => events.FollowRuns(request, isRetry: false)),
+            new("GET /v1/events/*", HttpRight.Read, request => events.FollowRuns(request, isRetry: false))
+            {
+                FollowsRuns = true,
+            },
             new("GET /v1/history", HttpRight.Read, request => HistoryFeed.Begin(request, agent, feeds)),
             new("GET /v1/info", HttpRight.Read, control.Info),
             new("GET /v1/alarms", HttpRight.Read, control.ListAlarms),
@@ -144,9 +166,12 @@ internal sealed class HttpRouter(
             new("GET /v1/queues", HttpRight.Read, queues.List),
             new("GET /v1/queues/*/jobs", HttpRight.Read, queues.ListJobs),
             new("GET /v1/jobs/*", HttpRight.Read, queues.Show),
-            new("POST /v1/event/*", HttpRight.Token, events.SendEvent) { TakesBody = true },
+            new("POST /v1/event/*", HttpRight.Token, events.SendEvent) { TakesBody = true, FollowsRuns = true },
             new("POST /v1/query/*", HttpRight.Token, events.SendQuery) { TakesBody = true },
-            new("POST /v1/events/*/retry", HttpRight.Token, request => events.FollowRuns(request, true)),
+            new("POST /v1/events/*/retry", HttpRight.Token, request => events.FollowRuns(request, true))
+            {
+                FollowsRuns = true,
+            },
             new("POST /v1/members/*/force-leave", HttpRight.Token, control.ForceLeave),
             new("POST /v1/jobs/*/retry", HttpRight.Token, queues.Retry),
             new("POST /v1/jobs/*/cancel", HttpRight.Token, queues.Cancel),
@@ -189,15 +214,11 @@ internal sealed class HttpRouter(
         return null;
     }
 
+    // Parameters are ignored, because monitors add their own to get past caches.
     private static HttpError? RespondText(HttpRequest request, int status, string line)
     {
-        HttpError? error = request.Parameters.Rest();
-        if (error is null)
-        {
-            request.Session.Reply(status, TextType, Encoding.UTF8.GetBytes(line + "\n"));
-        }
-
-        return error;
+        request.Session.Reply(status, TextType, Encoding.UTF8.GetBytes(line + "\n"));
+        return null;
     }
 
     private HttpError? RespondMetrics(HttpRequest request)

@@ -22,9 +22,6 @@ internal sealed class HttpServer(
     ClientListener listener, HttpRouter site, EventFeeds feeds, RunTotals runs, ILog log, NodeMailbox mailbox)
     : ClientServer(listener, log, mailbox)
 {
-    /// <summary>HTTP connections open at the same time, each with a read buffer.</summary>
-    public const int HttpConnectionCountMax = 256;
-
     public EventFeeds Feeds => feeds;
 
     public RunTotals Runs => runs;
@@ -33,9 +30,7 @@ internal sealed class HttpServer(
 
     protected override TimeSpan SweepInterval => TimeSpan.FromSeconds(1);
 
-    protected override ReadOnlySpan<byte> Rejection =>
-        "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 21\r\nRetry-After: 1\r\n"u8
-        + "Connection: close\r\n\r\ntoo many connections\n"u8;
+    protected override bool QueuesClients => true;
 
     /// <summary>Creates the HTTP port from the settings.</summary>
     /// <param name="guard">The guard of the RPC port, which has the same token.</param>
@@ -64,10 +59,10 @@ internal sealed class HttpServer(
         EventFeeds feeds = new(past, node, agent.Members);
         RunTotals runs = new();
         MetricsPage page = new(agent, node, metrics, runs);
-        HttpRouter site = new(agent, gate, guard, feeds, page, new SystemEntropy());
+        HttpRouter site = new(agent, gate, guard, feeds, page, new SystemEntropy()) { Room = HttpRoom.OfThisProcess() };
         return new HttpServer(listener, site, feeds, runs, agent.Log, mailbox)
         {
-            ConnectionCountMax = HttpConnectionCountMax,
+            ConnectionCountMax = site.Room.ConnectionCount,
         };
     }
 
@@ -88,7 +83,7 @@ internal sealed class HttpServer(
     }
 
     internal override IClientSession NewSession(ClientConnection connection, Instant now) =>
-        new HttpSession(site, connection, now);
+        new HttpSession(site, connection, now) { IsBrief = ConnectionCount >= site.Room.LastingCountMax };
 
     protected override void Accepted(ClientConnection connection)
     {

@@ -26,7 +26,14 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
     // Proxies end a connection that is idle for too long: nginx after a minute.
     private static readonly TimeSpan _silenceTime = TimeSpan.FromSeconds(30);
 
+    private static readonly HttpError _tooManyWaits =
+        new(503, "too many requests wait for results, so this one has done nothing", "Retry-After: 1\r\n");
+
     private readonly ByteBuffer _input = new();
+    private readonly HttpTurn _turn = new(site.Room);
+
+    // Null unless the body of the request that is arriving comes in chunks.
+    private ChunkedBody? _chunks;
 
     // Time of the last answer, or of the first byte of the request that is arriving.
     private Instant _since = now;
@@ -41,7 +48,11 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
     private int _turnCount;
     private int _emptyLineCount;
     private bool _isAdmitted;
+    private bool _isChecked;
     private bool _hasContinued;
+
+    // The request has had to wait for its turn, and has not been looked at since.
+    private bool _isQueued;
     private bool _isOld;
     private bool _keepsOpen;
 
@@ -49,12 +60,18 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
     private bool _isEnding;
     private bool _isClosed;
 
+    /// <summary>The connection ends after one answer, because the port has too many that stay open.</summary>
+    public bool IsBrief { get; init; }
+
+    // The input is limited too: a request is taken from it as soon as it is whole, or refused if it is too long.
     public bool WantsInput => !IsOver && _admission == Instant.Never && !IsTurnOver && output.HasRoom
-        && _input.Length <= (_feed is null ? HttpHead.SizeMax + HttpHead.BodySizeMax : 0);
+        && !_turn.IsQueued && (_feed is null || _input.Length == 0);
+
+    public int ReadSizeMax => _turn.HasLargeBody ? int.MaxValue : HttpRoom.SmallBodySizeMax;
 
     public Instant NextDeadline => IsTurnOver ? default : _admission;
 
-    public bool IsGreeted => _feed is not null;
+    public bool IsGreeted => _feed is not null || _turn.IsQueued;
 
     public bool AwaitsLeave => _feed is HttpRequest { IsLeave: true };
 
@@ -108,9 +125,18 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
             _feed.Advance(now);
             Fill(now);
         }
+        else if (_turn.IsRefused(now))
+        {
+            RejectAndClose(_tooManyWaits);
+        }
+        else if (_isQueued)
+        {
+            // The time for the request to arrive begins with its turn.
+            _since = now;
+        }
         else if (_input.Length > 0 && now - _since > _requestTime && output.HasRoom)
         {
-            Reject(new HttpError(408, "the request has not arrived within 10 seconds"));
+            RejectAndClose(new HttpError(408, "the request has not arrived within 10 seconds"));
         }
         else if (now - _since > _idleTime)
         {
@@ -136,6 +162,7 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
             IHttpFeed? feed = _feed;
             _feed = null;
             _input.Dispose();
+            _turn.End();
             feed?.Abandoned();
         }
     }
@@ -158,7 +185,14 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
     }
 
     /// <summary>The answer comes later: by <see cref="Reply"/> or <see cref="Reject"/>.</summary>
-    public void Hold(IHttpFeed feed) => _feed = feed;
+    public void Hold(IHttpFeed feed)
+    {
+        _feed = feed;
+        if (feed is not HttpRequest)
+        {
+            _turn.EndBody();
+        }
+    }
 
     public void Reject(HttpError error)
     {
@@ -187,7 +221,7 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
             return false;
         }
 
-        _feed = feed;
+        Hold(feed);
 
         // A comment in a stream of events. Readers of JSON skip a space before the next value.
         _filler = type is HttpRouter.JsonType or HttpRouter.LinesType ? " " : ": \n\n";
@@ -276,8 +310,7 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
         {
             if (error is not null)
             {
-                _keepsOpen = false;
-                Reject(error);
+                RejectAndClose(error);
             }
 
             return false;
@@ -288,15 +321,31 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
             return false;
         }
 
-        int size = head.Size + head.BodySize;
-        HandleHead(head, now);
-        if (IsOver || _input.Length < size)
+        if (_isChecked || TryCheck(head, now))
+        {
+            if (!TryReadBody(head, now))
+            {
+                return false;
+            }
+
+            site.Respond(this, head, _input.Written.Slice(head.Size, _chunks?.Size ?? head.BodySize), now);
+        }
+
+        if (IsOver)
         {
             return false;
         }
 
-        _input.Consume(size);
+        _input.Consume(head.Size + (_chunks?.Size ?? head.BodySize));
+        if (_input.Length == 0)
+        {
+            // Thousands of connections may be idle.
+            _input.Dispose();
+        }
+
+        _chunks = null;
         _isAdmitted = false;
+        _isChecked = false;
         _hasContinued = false;
         _emptyLineCount = 0;
         _since = now;
@@ -317,27 +366,59 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
         return admission <= now;
     }
 
-    private void HandleHead(in HttpHead head, Instant now)
+    /// <returns>False if the request has been refused.</returns>
+    private bool TryCheck(in HttpHead head, Instant now)
     {
         IsHead = head.Method.SequenceEqual("HEAD"u8);
         _isOld = head.IsOld;
-        _keepsOpen = head.KeepsOpen;
-        bool isWhole = _input.Length >= head.Size + head.BodySize;
+        _keepsOpen = head.KeepsOpen && !IsBrief;
         if (site.Check(head, output.ClientText, now) is { } error)
         {
             // The rest of a body would be read as the next request.
-            _keepsOpen &= head.BodySize == 0;
+            _keepsOpen &= head.BodySize == 0 && !head.IsChunked;
             Reject(error);
+            return false;
         }
-        else if (isWhole)
+
+        _isChecked = true;
+        _chunks = head.IsChunked ? new ChunkedBody() : null;
+        if (site.WaitOf(head) is { Ticks: > 0 } wait)
         {
-            site.Respond(this, head, _input.Written.Slice(head.Size, head.BodySize), now);
+            _turn.AskForWait(wait, now);
         }
-        else if (head.AwaitsContinue && !_hasContinued)
+
+        return true;
+    }
+
+    /// <returns>Whether the request is whole, and has its turn.</returns>
+    private bool TryReadBody(in HttpHead head, Instant now)
+    {
+        if ((_turn.IsRefused(now) ? _tooManyWaits : _chunks?.Decode(_input, head.Size)) is { } error)
+        {
+            RejectAndClose(error);
+            return false;
+        }
+
+        bool isWhole = _chunks?.IsWhole ?? _input.Length >= head.Size + head.BodySize;
+        if (!isWhole && (_chunks?.Size ?? head.BodySize) > HttpRoom.SmallBodySizeMax)
+        {
+            _turn.AskForBody(head.IsChunked ? HttpHead.BodySizeMax : head.BodySize);
+        }
+
+        _isQueued = _turn.IsQueued;
+        if (!isWhole && !_isQueued && head.AwaitsContinue && !_hasContinued)
         {
             _hasContinued = true;
             output.Send("HTTP/1.1 100 Continue\r\n\r\n"u8, record: false);
         }
+
+        return isWhole && !_isQueued;
+    }
+
+    private void RejectAndClose(HttpError error)
+    {
+        _keepsOpen = false;
+        Reject(error);
     }
 
     private void WriteHead(ByteBuffer response, int status, string type, string headers)
@@ -354,6 +435,7 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
     {
         _feed = null;
         _filler = "";
+        _turn.End();
         if (!_keepsOpen)
         {
             Close();

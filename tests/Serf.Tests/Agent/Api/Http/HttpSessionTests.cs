@@ -63,7 +63,11 @@ public sealed class HttpSessionTests
     [InlineData("GET http://me@web1/healthz HTTP/1.1\nHost: web1\n\n", 400)]
     [InlineData("GET * HTTP/1.1\nHost: web1\n\n", 400)]
     [InlineData("GET /healthz HTTP/2.0\nHost: web1\n\n", 505)]
-    [InlineData("POST /v1/event/a HTTP/1.1\nHost: web1\nTransfer-Encoding: chunked\n\n", 411)]
+    [InlineData("POST /v1/event/a HTTP/1.1\nHost: web1\nTransfer-Encoding: gzip, chunked\n\n", 501)]
+    [InlineData("POST /v1/event/a HTTP/1.1\nHost: web1\nTransfer-Encoding: chunked\nTransfer-Encoding: chunked\n\n", 400)]
+    [InlineData("POST /v1/event/a HTTP/1.1\nHost: web1\nTransfer-Encoding: chunked\nContent-Length: 0\n\n", 400)]
+    [InlineData("POST /v1/event/a HTTP/1.0\nTransfer-Encoding: chunked\n\n", 400)]
+    [InlineData("POST /v1/event/a HTTP/1.1\nHost: web1\nContent-Encoding: gzip\nContent-Length: 1\n\n", 415)]
     [InlineData("POST /v1/event/a HTTP/1.1\nHost: web1\nContent-Length: 1\nContent-Length: 1\n\n", 400)]
     [InlineData("POST /v1/event/a HTTP/1.1\nHost: web1\nContent-Length: +1\n\n", 400)]
     [InlineData("POST /v1/event/a HTTP/1.1\nHost: web1\nContent-Length: 1048577\n\n", 413)]
@@ -220,6 +224,44 @@ public sealed class HttpSessionTests
             (400, "{\"error\":\"too large\"}\n"), bed.Get("/v1/event/a", "Content-Length: 0\n", "POST"));
     }
 
+    [Theory]
+    [InlineData("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", true)]
+    [InlineData("00-0af7651916cd43dd8448eb211c80319c-0000000000000000-00", false)]
+    [InlineData("00-00000000000000000000000000000000-b7ad6b7169203331-01", false)]
+    [InlineData("nonsense", false)]
+    public void Only_a_valid_trace_is_passed_on_and_none_fails_the_request(string trace, bool isValid)
+    {
+        HttpFixture bed = new();
+
+        Assert.Equal(200, bed.Get("/v1/event/a", $"traceparent: {trace}\n", "POST").Status);
+
+        Assert.Equal(isValid ? trace : "", bed.Agent.LastEvent.Trace.ToString());
+    }
+
+    [Theory]
+    [InlineData("order-17", "order-17")]
+    [InlineData("\"order-17\"", "order-17")]
+    [InlineData("\"", "\"")]
+    public void The_quotes_around_a_key_are_no_part_of_it(string header, string key)
+    {
+        HttpFixture bed = new();
+
+        Assert.Equal(200, bed.Get("/v1/event/a", $"Idempotency-Key: {header}\n", "POST").Status);
+
+        Assert.Equal(key, bed.Agent.LastEvent.Key.ToString());
+    }
+
+    [Fact]
+    public void A_key_in_the_address_is_refused_with_the_name_of_its_header() => Assert.Equal(
+        (400, "{\"error\":\"send the key in the header Idempotency-Key\"}\n"),
+        new HttpFixture().Get("/v1/event/a?key=17", method: "POST"));
+
+    [Theory]
+    [InlineData("/healthz?_=1")]
+    [InlineData("/readyz?probe=a&probe=b")]
+    public void A_health_check_may_have_any_parameters(string path) =>
+        Assert.Equal(200, new HttpFixture().Get(path).Status);
+
     [Fact]
     public void A_client_that_waits_for_a_word_before_its_body_gets_one()
     {
@@ -375,7 +417,7 @@ public sealed class HttpSessionTests
         }
 
         Assert.Equal(503, new HttpFixture(first).Get("/v1/events").Status);
-        Assert.True(EventFeeds.FeedCountMax < HttpServer.HttpConnectionCountMax);
+        Assert.True(EventFeeds.FeedCountMax + HttpRoom.WaitCountMax <= first.Site.Room.LastingCountMax);
         first.Session.Closed();
         Assert.Equal(200, new HttpFixture(first).Get("/v1/events").Status);
     }

@@ -132,6 +132,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             ?? parameters.Take("wait", ref wait)
             ?? TakeCounts(parameters, out counts)
             ?? TakeOutput(parameters, out tail)
+            ?? (parameters.Has("key") ? new HttpError(400, "send the key in the header Idempotency-Key") : null)
             ?? parameters.Rest()
             ?? (counts is null || wait != TimeSpan.Zero ? null : new HttpError(400, "counts needs wait"))
             ?? (tail is null || wait != TimeSpan.Zero ? null : new HttpError(400, "output needs wait"));
@@ -160,6 +161,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         {
             Target = target,
             IsAwaited = wait > TimeSpan.Zero,
+            Trace = request.Trace,
         };
         IdempotencyKey key = new(request);
         key.Publish(agent, order, (receipt, rejected) =>

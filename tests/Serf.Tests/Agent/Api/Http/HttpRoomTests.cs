@@ -1,0 +1,92 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using System.Text;
+using Serf.Agent.Api.Http;
+using Serf.Core.Tests.Rpc;
+using Xunit;
+
+namespace Serf.Tests.Agent.Api.Http;
+
+public sealed class HttpRoomTests
+{
+    private const string Wait = "POST /v1/event/a?wait=1m HTTP/1.1\r\nHost: web1\r\n\r\n";
+    private const string Large = "POST /v1/event/a HTTP/1.1\r\nHost: web1\r\nContent-Length: 1048576\r\n\r\n";
+
+    private readonly HttpFixture _bed = new();
+
+    private int SentCount => _bed.Agent.Calls.Count(call => call == "publish a");
+
+    [Fact]
+    public void A_large_body_waits_for_memory_without_timing_out_while_small_ones_pass()
+    {
+        List<Client> uploads = Open(Large, HttpRoom.BodyTotalSizeMax / HttpHead.BodySizeMax);
+        Client late = Open(Large, 1)[0];
+        Assert.All(uploads, upload => Assert.True(upload.Session.WantsInput));
+        Assert.False(late.Session.WantsInput);
+        Assert.Equal(200, _bed.Get("/v1/event/a", method: "POST").Status);
+
+        late.Session.Advance(_bed.Now + TimeSpan.FromMinutes(5));
+        uploads[0].Session.Receive(new byte[HttpHead.BodySizeMax], _bed.Now);
+        late.Session.Advance(_bed.Now + TimeSpan.FromMinutes(6));
+
+        Assert.True(late.Session.WantsInput);
+        late.Session.Receive(new byte[HttpHead.BodySizeMax], _bed.Now + TimeSpan.FromMinutes(6));
+        Assert.StartsWith("HTTP/1.1 200 ", late.Answer, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Further_waits_take_their_turns_in_order_and_send_nothing_before()
+    {
+        _bed.Site.Room = new(HttpRoom.ConnectionCountMax);
+        List<Client> clients = Open(Wait, HttpRoom.WaitCountMax + 3);
+        Assert.Equal(HttpRoom.WaitCountMax, SentCount);
+
+        clients[^3].Session.Closed();
+        clients[0].Session.Closed();
+
+        Assert.Equal((true, false), (clients[^2].Session.WantsInput, clients[^1].Session.WantsInput));
+        clients[^2].Session.Receive([], _bed.Now);
+        clients[^1].Session.Advance(_bed.Now + TimeSpan.FromMinutes(1));
+        Assert.Equal(HttpRoom.WaitCountMax + 1, SentCount);
+        Assert.Matches("(?s)^HTTP/1.1 503 .*Retry-After: 1.*has done nothing", clients[^1].Answer);
+    }
+
+    [Theory]
+    [InlineData(HttpRoom.ConnectionCountMin, 192)]
+    [InlineData(HttpRoom.ConnectionCountMax, 2880)]
+    public void Waits_leave_connections_for_streams_and_short_requests(int connectionCount, int waitCount)
+    {
+        _bed.Site.Room = new(connectionCount);
+
+        List<Client> clients = Open(Wait, connectionCount);
+
+        clients.ForEach(client => client.Session.Advance(_bed.Now));
+        Assert.Equal(waitCount, clients.Count(client => !client.Output.IsClosed));
+        Assert.Equal(HttpRoom.WaitCountMax, SentCount);
+    }
+
+    [Fact]
+    public void A_connection_of_a_crowded_port_ends_after_its_answer()
+    {
+        Client client = new(new HttpSession(_bed.Site, _bed.Output, _bed.Now) { IsBrief = true }, _bed.Output);
+
+        client.Session.Receive("GET /healthz HTTP/1.1\r\nHost: web1\r\n\r\n"u8, _bed.Now);
+
+        Assert.Matches("(?s)^HTTP/1.1 200 .*Connection: close", client.Answer);
+        Assert.True(client.Output.IsClosed);
+    }
+
+    private List<Client> Open(string request, int count) => [.. Enumerable.Range(0, count).Select(_ =>
+    {
+        FakeOutput output = new();
+        HttpSession session = new(_bed.Site, output, _bed.Now);
+        session.Receive(Encoding.ASCII.GetBytes(request), _bed.Now);
+        return new Client(session, output);
+    })];
+
+    private sealed record Client(HttpSession Session, FakeOutput Output)
+    {
+        public string Answer => Encoding.UTF8.GetString([.. Output.Units.SelectMany(unit => unit)]);
+    }
+}
