@@ -102,7 +102,7 @@ groups:
     annotations:
       summary: "The jobs of queue {{ $labels.queue }} keep failing, and none succeeds"
       description: >-
-        Fix the cause, which 'serf top' shows. A persistent handler keeps its old code until you kill its processes.
+        Fix the cause, which 'serf top' shows. A persistent handler gets new code with a deploy, or with 'serf reload'.
         The jobs are retried by themselves, and the first success ends the alert.
   - alert: SerfQueueShared
     expr: max by (job, queue) (serf_jobs_alarm{kind="queue-shared"}) > 0

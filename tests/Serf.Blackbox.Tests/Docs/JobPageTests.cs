@@ -56,11 +56,23 @@ public sealed partial class JobPageTests : BlackboxTest
         Assert.Empty(Run(shell, Step("send.py")));
     }
 
+    [Theory]
+    [InlineData("python3", "worker.py", "import threading; threading.Thread(target=threading.Event().wait).start()")]
+    [InlineData("node", "worker.mjs", "setInterval(() => {}, 1000);")]
+    public void A_worker_ends_with_its_stdin_despite_a_connection_pool(string program, string file, string pool)
+    {
+        Require.Tool(program);
+        Write(file, $"{pool}\n{File.ReadAllText(PathOf(file))}");
+        using PageShell shell = new(Folder);
+
+        Assert.Contains("ok", Run(shell, $"echo '{{\"payload\":\"a@b\"}}' | timeout 20 {program} {file}"), StringComparison.Ordinal);
+    }
+
     [Fact]
     public void An_urgent_job_passes_a_backlog()
     {
         using PageShell shell = StartWorker();
-        Run(shell, "sed -i 's/python3 worker.py/sleep 600/' conf/mail.json; serf reload");
+        Run(shell, "sed -i 's/    job = .*/&; job[\"name\"] == \"mail\" and os.system(\"sleep 600\")/' worker.py; serf reload");
         Run(shell, "seq 20 | serf event -stdin mail");
 
         Assert.Contains("web1: ok", Run(shell, Step("conf/urgent.json")), StringComparison.Ordinal);
@@ -72,7 +84,7 @@ public sealed partial class JobPageTests : BlackboxTest
     {
         string[] commands = [.. TableCommand().Matches(_text).Select(match => match.Groups["command"].Value)];
         using PageShell shell = StartWorker();
-        Run(shell, "sed -i 's/,retries:10,fatal:65//; s/worker.py/& # v2/' conf/mail.json; serf reload");
+        Run(shell, "sed -i 's/,retries:10,fatal:65//' conf/mail.json; serf reload");
         Run(shell, "! serf event -wait mail nobody");
 
         Assert.Matches(@"(?m)^mail +0 +0 +1 ", Run(shell, commands[0]));

@@ -184,10 +184,12 @@ public sealed class QueueReplacementTests : QueueTest
         Await("end", 20);
     }
 
-    [Fact]
-    public void A_queue_with_another_concurrency_has_its_own_slots()
+    [Theory]
+    [InlineData("one:mail")]
+    [InlineData("one:mail,concurrency:2")]
+    public void A_queue_with_the_same_command_has_its_own_slots(string other)
     {
-        Agent agent = Life("n0", null, $"-event-handler=one:queue,concurrency:2=sh {Script}", $"-event-handler=one:mail=sh {Script}");
+        Agent agent = Life("n0", null, $"-event-handler=one:queue,concurrency:2=sh {Script}", $"-event-handler={other}=sh {Script}");
         Send(agent, "hold", 3);
         Await("begin", 2);
 

@@ -125,7 +125,7 @@ public sealed class QueueAlarmTests
         queue.Await(seconds, Alarm.QueueFailing);
         queue.Stay(120, Alarm.QueueFailing);
         string remedy = QueueAlarmScenario.AlarmsOn(queue.Sender.Agent!)[0].Remedy;
-        Assert.Contains("keeps its old code until you kill its processes", remedy, StringComparison.Ordinal);
+        Assert.Contains("gets new code with a deploy, or with serf reload", remedy, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -16,7 +16,7 @@ internal sealed class HandlerMatcher
     /// <param name="hasStore">User events may come from an event store.</param>
     public HandlerMatcher(IReadOnlyList<HandlerRule> handlers, bool hasStore)
     {
-        Dictionary<(string, bool, bool), List<EventFilter>> filters = [];
+        Dictionary<HandlerGroup, List<EventFilter>> filters = [];
         foreach (HandlerRule handler in handlers)
         {
             if (!filters.TryGetValue(handler.Group, out List<EventFilter>? own))

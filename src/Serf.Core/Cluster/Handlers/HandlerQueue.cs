@@ -37,6 +37,9 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// <summary>The options of each filter.</summary>
     public Dictionary<EventFilter, HandlerOptions> Options { get; } = [];
 
+    /// <summary>That of its rules.</summary>
+    public HandlerGroup Group { get; init; } = new(command, IsWorker: false, Queues: null);
+
     /// <summary>0, except for the further queues of a <c>one:</c> handler with concurrency.</summary>
     public int SlotNumber { get; init; }
 

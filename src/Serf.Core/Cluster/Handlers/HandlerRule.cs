@@ -25,8 +25,11 @@ internal sealed record HandlerRule(
     /// <summary>Null unless an application handles the events in place of a process.</summary>
     public ApplicationHandler? Application { get; init; }
 
+    /// <summary>For jobs: all queues that are written together with this one. Null if it stands alone.</summary>
+    public string? Queues { get; init; }
+
     /// <summary>Rules with the same value make one handler.</summary>
-    public (string Command, bool IsWorker, bool TakesJobs) Group => (Command, IsWorker, Filter.IsForJobs);
+    public HandlerGroup Group => new(Command, IsWorker, Filter.IsForJobs ? Queues ?? Filter.ToString() : null);
 
     /// <summary>Parses <c>[FILTERS=]COMMAND</c>. Each filter yields one handler.</summary>
     /// <exception cref="SerfException">
@@ -77,7 +80,10 @@ internal sealed record HandlerRule(
             throw new SerfException($"Invalid event script: '{handlers[0].Filter}' cannot have prefetch: {reason}");
         }
 
-        return handlers;
+        List<EventFilter> queues = handlers.ConvertAll(static rule => rule.Filter).FindAll(static one => one.IsForJobs);
+        return queues.Count < 2
+            ? handlers
+            : handlers.ConvertAll(rule => rule with { Queues = string.Join(',', queues) });
     }
 
     /// <summary>The words before a command without its options, as a comma-separated list.</summary>
@@ -101,3 +107,10 @@ internal sealed record HandlerRule(
             : "only user: and one: handlers can";
     }
 }
+
+/// <summary>
+/// The rules that share a handler's processes. Queues do so only if they are written together, so that the backlog of
+/// one cannot delay another that happens to have the same command.
+/// </summary>
+/// <param name="Queues">Null for the rules that take no jobs.</param>
+internal sealed record HandlerGroup(string Command, bool IsWorker, string? Queues);

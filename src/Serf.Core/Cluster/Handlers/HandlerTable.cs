@@ -57,18 +57,17 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
     {
         List<HandlerQueue> previous = [.. _queues];
         _queues.Clear();
-        Dictionary<((string, bool, bool), int), HandlerQueue> known = [];
+        Dictionary<(HandlerGroup, int), HandlerQueue> known = [];
         foreach (HandlerQueue queue in previous)
         {
             queue.BeginChange();
-            known.TryAdd(((queue.Command, queue.IsWorker, queue.TakesJobs), queue.SlotNumber), queue);
+            known.TryAdd((queue.Group, queue.SlotNumber), queue);
         }
 
         for (int rank = 0; rank < handlers.Count; rank++)
         {
             HandlerRule handler = handlers[rank];
-            int first = FirstSlotOf(handler, handlers);
-            for (int slot = first; slot < first + (handler.Options.Concurrency ?? 1); slot++)
+            for (int slot = 0; slot < (handler.Options.Concurrency ?? 1); slot++)
             {
                 // A new client may have the name of one that has left a job in its slot.
                 HandlerQueue queue =
@@ -227,26 +226,9 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
         }
     }
 
-    // The queues of one command share its slots, unless their concurrency differs.
-    private static int FirstSlotOf(HandlerRule handler, IReadOnlyList<HandlerRule> handlers)
-    {
-        (int first, HashSet<int> seen) = (0, []);
-        foreach (HandlerRule other in handler.Filter.IsForJobs ? handlers : [])
-        {
-            int count = other.Options.Concurrency ?? 1;
-            if (other.Group == handler.Group && count == (handler.Options.Concurrency ?? 1))
-            {
-                break;
-            }
-
-            first += other.Group == handler.Group && seen.Add(count) ? count : 0;
-        }
-
-        return first;
-    }
-
     private HandlerQueue NewQueue(HandlerRule handler, int slot) => new(handler.Command, queueDepthMax)
     {
+        Group = handler.Group,
         IsWorker = handler.IsWorker,
         TakesJobs = handler.Filter.IsForJobs,
         SlotNumber = slot,

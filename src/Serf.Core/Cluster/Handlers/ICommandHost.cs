@@ -40,6 +40,11 @@ internal interface ICommandHost
     /// <summary>Whether a program has used one of those placeholders, or has listed the directory.</summary>
     bool HasUsedNames(string path, string[] names) => true;
 
+    /// <summary>Code may have changed. Each persistent handler gets a new process after its current run.</summary>
+    void ReplaceWorkers()
+    {
+    }
+
     /// <summary>Waits until all file systems have written what programs have changed so far.</summary>
     /// <param name="onSynced">Runs on the handler thread.</param>
     void SyncDisks(Action onSynced);

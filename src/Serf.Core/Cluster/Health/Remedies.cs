@@ -57,7 +57,7 @@ internal static class Remedies
             return "Mend the handler. It is started again by itself, and the first success ends this alarm";
         }
 
-        return "Mend the cause. A persistent handler keeps its old code until you kill its processes. "
+        return "Mend the cause. A persistent handler gets new code with a deploy, or with serf reload. "
             + "The jobs are retried by themselves, and the first success ends this alarm. "
             + $"If only that job is bad: serf queue -cancel={last.Id}";
     }

@@ -94,6 +94,10 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
         }
     }
 
+    /// <inheritdoc cref="ICommandHost.ReplaceWorkers"/>
+    /// <remarks>Any thread.</remarks>
+    public void ReplaceWorkers() => _inbox.Post(Loop.ReplaceWorkers);
+
     /// <summary>Changes how many times future failed runs are retried. Any thread.</summary>
     public void SetRetries(HandlerRetryPolicy retries) => _inbox.Post(() => Loop.Scheduler.Retries = retries);
 

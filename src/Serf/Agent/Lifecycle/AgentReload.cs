@@ -47,7 +47,6 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
 
         // Before the log level changes: the same reload may raise it.
         SignerReview.Of(options, current).ForEach(warning => Warn(_warnings, warning));
-        agent.Handlers.Loop.Programs.Review(options.EventHandlers).ForEach(warning => Warn(_warnings, warning));
         SetRpcAccess(options);
         SetLogLevel(options);
         if (options.Config.NeedingRestart(started) is { Count: > 0 } changed)
@@ -61,6 +60,7 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
             Warn(_warnings, "The configuration sets both tags and a tags file: the next start will fail");
         }
 
+        agent.Handlers.ReplaceWorkers();
         agent.Reload(
             options,
             warning => Warn(_warnings, warning),

@@ -401,6 +401,7 @@ internal sealed class RunRecorder(
         {
             run.State = run.Failure is null ? RecordState.Ok : RecordState.Failed;
             run.EndedAt = host.Now;
+            ReplaceWorkersAfter(run);
             SaveSoon(isUrgent: RecordProbe.IsDurable(userEvent));
             return;
         }
@@ -454,7 +455,17 @@ internal sealed class RunRecorder(
             run.Failure is null ? LogLevel.Info : LogLevel.Warn,
             $"agent: Check after {run.Event!.Name} {run.Event.Id}: {run.Failure ?? "ok"}");
         SaveSoon(isUrgent: true);
+        ReplaceWorkersAfter(run);
         OnVerdict?.Invoke(run.Event, run.Failure is not null);
+    }
+
+    // A deploy that has failed may have left broken code, while the running processes still work.
+    private void ReplaceWorkersAfter(RecordedRun ended)
+    {
+        if (ended is { IsOfDeploy: true, HasStarted: true, Failure: null })
+        {
+            processes?.ReplaceWorkers();
+        }
     }
 
     // A client that knows of the end may restart the agent at once.
