@@ -163,22 +163,21 @@ public sealed class HttpTests : BlackboxTest
     }
 
     [Fact]
-    public void The_connection_that_is_too_many_is_told()
+    public void A_client_of_a_full_port_waits_until_an_idle_one_gives_way()
     {
+        // Half of these descriptors are for the port.
+        string limited = WriteProgram("limited", $"#!/bin/sh\nulimit -n 1024\nexec '{Binaries.Ours}' \"$@\"\n");
         string address = NextAddress();
-        Keep(new Agent(Binaries.Ours, "a", address, [HttpPort.Flag(address)])).Started();
-        List<Socket> sockets = [];
-        for (int number = 0; number < 256; number++)
+        Agent agent = Keep(new Agent(limited, "a", address, [HttpPort.Flag(address)])).Started();
+        for (int number = 0; number < 512; number++)
         {
-            sockets.Add(Connect(address));
+            Keep(Connect(address));
         }
 
-        using Socket last = Connect(address);
-        using StreamReader answer = new(new NetworkStream(last));
-        Assert.Equal("HTTP/1.1 503 Service Unavailable", answer.ReadLine());
-        sockets.ForEach(socket => socket.Dispose());
         using HttpPort port = new(address);
-        Eventually.True("there is room again", _patience, () => port.Get("/healthz").Status == 200);
+        Assert.Equal((200, "ok\n"), port.Get("/healthz"));
+        agent.Process.WaitForOutput("agent.http: Too many clients, new ones have to wait");
+        agent.Process.WaitForOutput("agent.http: Too many clients, closed a silent one");
     }
 
     [Fact]
