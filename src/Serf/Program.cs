@@ -64,6 +64,7 @@ internal static class Program
             IsErrorTerminal = Libc.IsTerminal(DescriptorStream.StandardError),
             IsErrorApart = IsErrorApart(isTerminal),
             Environment = Environment.GetEnvironmentVariable,
+            HideArgument = ProgramArguments.Hide,
         };
         return CommandTable.Run(ProgramArguments.Restore(arguments), context, Commands);
     }

@@ -17,8 +17,7 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
                                     ssh://[USER@]HOST[:PORT][/SOCKET].
                                     Default: $SERF_RPC_ADDR, the socket of
                                     "serf init", or 127.0.0.1:7373.
-          -rpc-auth=TOKEN           RPC token; visible in the process list.
-                                    Default: $SERF_RPC_AUTH.
+          -rpc-auth=TOKEN           RPC token. Default: $SERF_RPC_AUTH.
           -rpc-auth-file=PATH       RPC token file. Default: $SERF_RPC_AUTH_FILE.
         """;
 
@@ -31,7 +30,7 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
     protected static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Flag<string> _address = flags.AddText("rpc-addr", DefaultPort);
-    private readonly Flag<string> _token = flags.AddText("rpc-auth");
+    private readonly Flag<string> _token = flags.AddSecret("rpc-auth");
     private readonly Flag<string> _tokenFile = flags.AddText("rpc-auth-file");
 
     // Some commands connect many times. They warn of the token file once.
@@ -137,26 +136,11 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
 
     protected bool UsesSsh(CliContext context) => SshAddress.HasScheme(GivenAddress(context) ?? "");
 
-    private string? FindIdentityAgent(CliContext context)
-    {
-        try
-        {
-            return UsesSsh(context)
-                ? new SshDialer(new(GivenAddress(context)!), context.Error, mayPrompt: false).IdentityAgent()
-                : null;
-        }
-        catch (RpcClientException)
-        {
-            // The login reports a wrong address or a missing ssh.
-            return null;
-        }
-    }
-
-    private string? GivenAddress(CliContext context) =>
+    protected string? GivenAddress(CliContext context) =>
         _address.IsSet ? _address.Value : DefaultAddress ?? AddressVariable(context);
 
     // A flag overrides the environment, and a token overrides a file.
-    private string Token(CliContext context)
+    protected string Token(CliContext context)
     {
         if (_token.IsSet)
         {
@@ -172,5 +156,20 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
         }
 
         return token;
+    }
+
+    private string? FindIdentityAgent(CliContext context)
+    {
+        try
+        {
+            return UsesSsh(context)
+                ? new SshDialer(new(GivenAddress(context)!), context.Error, mayPrompt: false).IdentityAgent()
+                : null;
+        }
+        catch (RpcClientException)
+        {
+            // The login reports a wrong address or a missing ssh.
+            return null;
+        }
     }
 }

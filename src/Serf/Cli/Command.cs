@@ -33,6 +33,9 @@ internal sealed record CliContext
     /// <summary>Returns the value of an environment variable, or null.</summary>
     public required Func<string, string?> Environment { get; init; }
 
+    /// <summary>Takes a key or a token of the command line out of the process list.</summary>
+    public Action<string> HideArgument { get; init; } = static _ => { };
+
     /// <summary>Returns whether the command logs in through ssh.</summary>
     public Func<bool> UsesSsh { get; set; } = static () => false;
 
@@ -140,6 +143,7 @@ internal abstract class Command(FlagSet flags)
     {
         Words = [.. arguments];
         string? error = Flags.Parse(arguments);
+        Flags.Secrets.ForEach(context.HideArgument);
         string? misplaced = TakesProgram ? null : Flags.Misplaced;
         if (misplaced is not null && Flags.FindMisplaced(RefusedArguments) is null)
         {

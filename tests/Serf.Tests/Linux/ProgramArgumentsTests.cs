@@ -1,3 +1,4 @@
+using System.Text;
 using Serf.Linux.Runtime;
 using Serf.Primitives.Text;
 using Xunit;
@@ -30,5 +31,19 @@ public sealed class ProgramArgumentsTests
         string[] arguments = ["event", "é"];
 
         Assert.Same(arguments, ProgramArguments.Restore(arguments));
+    }
+
+    [Theory]
+    [InlineData("key=", "serf|agent|-encrypt=key=|-tag=a=key=|", "serf|agent|-encrypt=xxxx|-tag=a=key=|")]
+    [InlineData("serf", "serf|info|--rpc-auth|serf|serf1|", "serf|info|--rpc-auth|xxxx|serf1|")]
+    [InlineData("-a=b", "serf|info|-rpc-auth|-a=b|", "serf|info|-rpc-auth|xxxx|")]
+    [InlineData("", "serf|agent|-encrypt=||", "serf|agent|-encrypt=||")]
+    public void A_secret_is_overwritten_and_the_other_arguments_stay(string secret, string before, string after)
+    {
+        byte[] line = Encoding.ASCII.GetBytes(before.Replace('|', '\0'));
+
+        ProgramArguments.Hide(Encoding.ASCII.GetBytes(secret), line);
+
+        Assert.Equal(after, Encoding.ASCII.GetString(line).Replace('\0', '|'));
     }
 }

@@ -143,6 +143,7 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
         // No flag takes a token, and errors quote their arguments.
         MisplacedTokens.Refuse(string.Join(' ', words), "command line");
         string? flagError = flags.Set.Parse(words);
+        flags.Set.Secrets.ForEach(context.HideArgument);
 
         // The format also applies to errors in configuration files.
         log.Console.IsJson = LogFormats.IsJson(flags.LogFormat);

@@ -58,6 +58,7 @@ internal sealed class AgentFlags
     // Invalid tags and durations are not flag syntax errors: HashiCorp Serf reports them without the help.
     private Action<AgentConfig> Declare(Setting setting, string name) => setting switch
     {
+        TextSetting { IsSecret: true } secret => Copy(secret, Set.AddSecret(name), static value => value),
         TextSetting text => Copy(text, Set.AddText(name), static value => value),
         BoolSetting { IsFlagNegative: true } positive => CopyOpposite(positive, Set.AddBool(name)),
         BoolSetting flag => Copy(flag, Set.AddBool(name), static value => value),

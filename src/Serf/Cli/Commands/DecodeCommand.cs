@@ -27,7 +27,7 @@ internal sealed class DecodeCommand(FlagSet flags) : Command(flags)
 
     private readonly Flag<bool> _expand = flags.AddBool("expand");
     private readonly Flag<string> _format = flags.AddText("format", "json");
-    private readonly Flag<List<string>> _keys = flags.AddList("key");
+    private readonly Flag<List<string>> _keys = flags.AddSecrets("key");
     private readonly Flag<string> _label = flags.AddText("label");
     private readonly Flag<bool> _stream = flags.AddBool("stream");
 
@@ -50,9 +50,9 @@ internal sealed class DecodeCommand(FlagSet flags) : Command(flags)
           -format=json|text         Output format; json prints one object per line.
                                     Default: json.
           -key=KEY                  Decryption key: @PATH to read it from a file, or
-                                    base64, which is visible in the process list.
-                                    May be repeated to try several keys. Unencrypted
-                                    packets are still decoded. Default: none.
+                                    base64. May be repeated to try several keys.
+                                    Unencrypted packets are still decoded.
+                                    Default: none.
           -label=TEXT               Require this cluster label. Default: accept any
                                     label, or none.
           -stream                   Treat each line as one direction of a TCP

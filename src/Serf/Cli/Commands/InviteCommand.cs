@@ -24,7 +24,7 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
     private const int PollMilliseconds = 100;
 
     private readonly Flag<string> _address = flags.AddText("address");
-    private readonly Flag<string> _cancel = flags.AddText("cancel");
+    private readonly Flag<string> _cancel = flags.AddSecret("cancel");
     private readonly Flag<string> _directory = flags.AddText("dir");
     private readonly Flag<bool> _ephemeral = flags.AddBool("ephemeral");
     private readonly Flag<TimeSpan> _expires = flags.AddDuration("expires", TimeSpan.FromMinutes(15));

@@ -78,6 +78,7 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
 
         if (HasToken)
         {
+            Array.ForEach(Flags.Arguments.ToArray(), context.HideArgument);
             return JoinWithToken(context);
         }
 

@@ -14,9 +14,9 @@ namespace Serf.Cli.Commands;
 /// node.</summary>
 internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
 {
-    private readonly Flag<string> _install = flags.AddText("install");
-    private readonly Flag<string> _use = flags.AddText("use");
-    private readonly Flag<string> _remove = flags.AddText("remove");
+    private readonly Flag<string> _install = flags.AddSecret("install");
+    private readonly Flag<string> _use = flags.AddSecret("use");
+    private readonly Flag<string> _remove = flags.AddSecret("remove");
     private readonly Flag<bool> _list = flags.AddBool("list");
     private readonly Flag<bool> _rotate = flags.AddBool("rotate");
     private readonly Flag<bool> _force = flags.AddBool("force");
@@ -55,8 +55,8 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
                                     again when they are back. Default: false.
 
           KEY is 16, 24 or 32 bytes in base64, as printed by "serf keygen". To keep it
-          out of the process list, pass @PATH to read it from a file, or a single dash
-          to read it from stdin.
+          out of the shell's history, pass @PATH to read it from a file, or a single
+          dash to read it from stdin.
 
           -force                    Finish -rotate even if members are down or cannot
                                     save the key. This locks those members out.

@@ -23,6 +23,9 @@ internal sealed class FlagSet
     /// <summary>Names in the order in which they were added.</summary>
     public IReadOnlyCollection<string> Names => _flags.Keys;
 
+    /// <summary>The values of the flags that take a key or a token.</summary>
+    public List<string> Secrets { get; } = [];
+
     /// <summary>The arguments after the flags.</summary>
     public ReadOnlySpan<string> Arguments => _arguments;
 
@@ -72,6 +75,13 @@ internal sealed class FlagSet
 
     public Flag<string> AddText(string name, string value = "") =>
         Add(name, value, static (_, text) => text);
+
+    /// <summary>A flag whose value may be a key or a token.</summary>
+    public Flag<string> AddSecret(string name) => Add(name, "", (_, text) => RecordSecret(text));
+
+    /// <summary>The same for a repeatable flag.</summary>
+    public Flag<List<string>> AddSecrets(string name) =>
+        Add<List<string>>(name, [], (texts, text) => [.. texts, RecordSecret(text)]);
 
     /// <summary>A flag with an optional value, which must follow <c>=</c>.</summary>
     public Flag<string> AddOptionalText(string name) =>
@@ -156,6 +166,12 @@ internal sealed class FlagSet
         }
 
         return Math.Min(index, words.Length);
+    }
+
+    private string RecordSecret(string text)
+    {
+        Secrets.Add(text);
+        return text;
     }
 
     private List<string> FindFlags(ReadOnlySpan<string> words)
