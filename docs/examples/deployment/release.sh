@@ -10,6 +10,7 @@ tar=$(command -v gtar || command -v tar)
 "$tar" -czf "$files/app.tar.gz" --format=gnu --sort=name --mtime=2000-01-01T00:00Z \
     --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX,a-s --exclude=.git -C "$BUILD" .
 
+# With spare copies on other servers, you can replace all web servers at once. Keep secrets out of the build.
 add "$here"/app/*
 send deploy -tag="role=$ROLE" -batch="$BATCH" -pause="${PAUSE_SECONDS}s" -auto-rollback -before='sh migrate.sh' \
-    -check='sh check.sh' -check-timeout="$CHECK_TIMEOUT" "$@" "${PREFIX}app" "$version"
+    -spare-copies -check='sh check.sh' -check-timeout="$CHECK_TIMEOUT" "$@" "${PREFIX}app" "$version"

@@ -1,3 +1,4 @@
+using System;
 using System.IO;
 using Serf.Blackbox.Harness;
 using Serf.Blackbox.Invites;
@@ -37,11 +38,27 @@ public sealed class RoomTests : DeployCluster
     }
 
     [Fact]
+    public void The_files_of_a_new_name_go_only_to_the_servers_that_it_selects()
+    {
+        Machine web = Server("web1", Web);
+        Machine balancer = Server("lb", Balancer);
+
+        CliResult result = Try(web, "v1");
+        Ship(web, "v2");
+        Server("web2", Web);
+
+        AssertEnds(0, "Kept app v1", result);
+        Assert.DoesNotContain("Spare copies", result.Output + result.Error, StringComparison.Ordinal);
+        AwaitRow(balancer, 0, "app v2 v1 2 of 2");
+        Assert.Empty(ArchivesOf(balancer));
+    }
+
+    [Fact]
     public void Without_spare_copies_only_selected_servers_keep_the_files_and_later_rollouts_remember_that()
     {
         Machine balancer = Server("lb", Balancer);
         Server("web1", Web);
-        AssertEnds(0, "Spare copies of the files go to lb", Try(balancer, "v1"));
+        AssertEnds(0, "Spare copies of the files go to lb", Try(balancer, "v1", "-spare-copies"));
         AssertEnds(0, "Spare copies of the files go to lb", balancer.Cli("kept", "app"));
 
         AssertEnds(0, "the files pass through lb, which is not selected", Try(balancer, "v2", "-spare-copies=false"));
@@ -63,7 +80,7 @@ public sealed class RoomTests : DeployCluster
         Machine balancer = Prepare("lb", Balancer);
         Write("lb/small.json", """{"file_store_size": "500KiB"}""");
         Boot(balancer);
-        AssertEnds(0, "Kept app v1", Anna(web, Words("v1", [Web], size: 200_000)));
+        AssertEnds(0, "Kept app v1", Anna(web, Words("v1", [Web, "-spare-copies"], size: 200_000)));
         AssertEnds(0, "Kept app v2", Anna(web, Words("v2", [Web], size: 200_000)));
         Eventually.True("lb holds both", Patience, () => ArchivesOf(balancer) is ["v1", "v2"] or ["v2", "v1"]);
         AssertEnds(1, "no room", Anna(web, "run", "-n", Balancer, $"-file={PathOf("app.tar")}", "--", "true"));

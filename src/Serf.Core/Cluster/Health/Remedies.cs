@@ -146,7 +146,7 @@ internal static class Remedies
 
     // An agent that must not hold the files cannot search for them.
     public static string OfFailedStart(KeptStatus status, KeptNode node) =>
-        $"See the log of {node.Name}. If no live node has the files, repeat its command with them. "
+        $"See the log of {node.Name}. If no live node has the files, {WithFiles(status)}. "
         + $"Otherwise: {OfNode(status, node)}";
 
     /// <summary>For a node that lacks the kept version, and is not catching up.</summary>
@@ -167,7 +167,7 @@ internal static class Remedies
             KeptNode.Stranded when status.IsDeploy => $"To leave what is installed there: {install}",
             KeptNode.Stranded => "Repeat the command of the kept version",
             KeptNode.Pending when node.Version == ShortLabel.Unknown => $"Remove or shorten tags of {node.Name}",
-            _ when status.LacksFiles => "Start a node that has its files, or repeat its command with them",
+            _ when status.LacksFiles => $"Start a node that has its files, or {WithFiles(status)}",
             KeptNode.Failed when IsRepeatedByRollback(status.Record) => OfFailedReturn(status),
             KeptNode.Failed => $"Mend the cause, and run: {install}",
             _ => $"To install it: {install}",
@@ -219,4 +219,7 @@ internal static class Remedies
     private static bool RollbackRisksServer(KeptStatus status) => status is { IsDeploy: true, Record: not null }
         && status.Nodes.Exists(static node => node.State == KeptNode.Failed)
         && status.Nodes.Exists(static node => node is { State: KeptNode.Differs, Version: not "" });
+
+    private static string WithFiles(KeptStatus status) =>
+        status.IsDeploy ? "deploy again: repeat its command with the files" : "repeat its command with them";
 }
