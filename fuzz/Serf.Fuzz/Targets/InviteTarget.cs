@@ -35,6 +35,10 @@ internal sealed class InviteTarget : FuzzTarget
         yield return [0, .. Encoding.UTF8.GetBytes(new InviteToken(_key, _key, "10.0.0.1:7946").Text)];
         yield return [1, .. _request.ToBytes()];
         yield return [2, .. response.ToBytes(_nonce)];
+        response.Advertised = NodeAddress.FromIPv4(1, 2);
+        response.KnowsName = false;
+        response.NameSigners = InheritedSigners.Of([new("*", response.Signers), new("mail", ["unsigned"])]);
+        yield return [2, .. response.ToBytes(_nonce)];
         yield return [3, .. InviteFile.Encode("web1", [invite])[..^4]];
         yield return [4, .. InviteFrame.Of(InviteFrame.Request, _key)];
     }

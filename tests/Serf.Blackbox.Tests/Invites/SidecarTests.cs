@@ -84,7 +84,7 @@ public sealed class SidecarTests : InviteTest
     public void It_counts_for_kept_events_and_holds_their_files_but_not_those_of_a_deploy()
     {
         StartBoth("-event-handler=user:config=true");
-        _web.Run("deploy", Sign, WithFile, "app", "v1", "--", "true");
+        _web.Run("deploy", Sign, WithFile, "-spare-copies", "app", "v1", "--", "true");
         File.WriteAllText(PathOf("page"), "text");
 
         _web.Run("event", "-keep", "config", "v1");
@@ -100,7 +100,7 @@ public sealed class SidecarTests : InviteTest
     {
         StartBoth();
 
-        CliResult result = OnSidecar("deploy", Sign, WithFile, "-spare-copies=false", "app", "v1", "--", "true");
+        CliResult result = OnSidecar("deploy", Sign, WithFile, "app", "v1", "--", "true");
 
         Machine.Succeed(result);
         Assert.Contains("the files pass through side", result.Error, StringComparison.Ordinal);
@@ -146,8 +146,7 @@ public sealed class SidecarTests : InviteTest
         _key = Machine.Succeed(CliResult.Of(Binaries.Ours, "keygen", Sign)).Trim();
         _web = Blank("web1");
         Machine.Succeed(_web.Init($"-signer=anna:{_key}", "-tag=role=web", "-event-handler=user:site=true"));
-        Dictionary<string, string> variables =
-            new() { ["SERF_JOIN_TOKEN"] = _web.Start().Invite(), ["SERF_AGENT_JOIN_NO_SIGNERS"] = "true" };
+        Dictionary<string, string> variables = new() { ["SERF_JOIN_TOKEN"] = _web.Start().Invite() };
         string[] arguments =
         [
             "agent", "-node=side", $"-bind={Address}:{Agent.GossipPort}", $"-rpc-addr={Address}:{Agent.RpcPort}",

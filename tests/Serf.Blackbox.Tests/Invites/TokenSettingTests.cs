@@ -13,6 +13,8 @@ public sealed class TokenSettingTests : InviteTest
 
     private string Address => field ??= NextAddress();
 
+    private string Sign => $"-sign={PathOf("anna")}";
+
     [Theory]
     [InlineData("SERF_JOIN_TOKEN")]
     [InlineData("SERF_JOIN_TOKEN_FILE")]
@@ -50,19 +52,59 @@ public sealed class TokenSettingTests : InviteTest
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void The_inviters_signers_may_run_commands_unless_that_is_turned_off(bool isOff)
+    [InlineData("", false)]
+    [InlineData("true", false)]
+    [InlineData("false", true)]
+    public void The_inviters_signers_may_run_commands_only_if_the_agent_is_told_so(string noSigners, bool runs)
     {
-        string key = Machine.Succeed(CliResult.Of(Binaries.Ours, "keygen", $"-sign={PathOf("anna")}")).Trim();
-        Machine web = Blank("web1");
-        Machine.Succeed(web.Init($"-signer=anna:{key}"));
-        Container(new() { ["SERF_JOIN_TOKEN"] = web.Start().Invite(), ["SERF_AGENT_JOIN_NO_SIGNERS"] = isOff ? "true" : "" });
+        Machine web = WithSigner();
+        Container(new() { ["SERF_JOIN_TOKEN"] = web.Invite(), ["SERF_AGENT_JOIN_NO_SIGNERS"] = noSigners });
         web.AwaitAlive(2);
 
-        CliResult result = web.Cli("run", $"-sign={PathOf("anna")}", "-node=app", "true");
+        CliResult named = web.Cli("run", Sign, "-node=app", "true");
+        CliResult all = web.Cli("run", Sign, "true");
 
-        Assert.True(result.ExitCode == (isOff ? 1 : 0), result.Error);
+        Assert.True(named.ExitCode == (runs ? 0 : 1), named.Error);
+        Machine.Succeed(all);
+        Assert.Equal(!runs, all.Error.Contains("left out: app", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void An_agent_that_runs_commands_still_does_after_a_restart_and_after_a_new_key()
+    {
+        Machine web = WithSigner();
+        SerfProcess agent = Container(new() { ["SERF_JOIN_TOKEN"] = web.Invite(), ["SERF_AGENT_JOIN_NO_SIGNERS"] = "false" });
+        agent.WaitForOutput(Running, Machine.Patience);
+
+        foreach (bool losesKey in (bool[])[false, true])
+        {
+            agent.Send(Signal.Interrupt);
+            _ = agent.WaitForExit(Machine.Patience);
+            Eventually.True("the leave", Machine.Patience, () => web.Run("members", "-status=left").Length > 0);
+            if (losesKey)
+            {
+                File.Delete(PathOf("snapshot.keyring"));
+            }
+
+            agent = Container(new() { ["SERF_JOIN_TOKEN"] = web.Invite() });
+            web.AwaitAlive(2);
+            web.Run("run", Sign, "-node=app", "true");
+        }
+    }
+
+    [Fact]
+    public void The_names_that_need_a_signature_on_the_inviter_need_one_here_unless_an_own_entry_decides()
+    {
+        Machine web = WithSigner();
+        string own = Write("own.json", """{"signers": {"local": ["unsigned"]}}""");
+        Container(new() { ["SERF_JOIN_TOKEN"] = web.Invite() }, "-event-handler=user=true", $"-config-file={own}");
+        web.AwaitAlive(2);
+
+        Machine.Fail(web.Cli("event", "-wait", "-node=app", "wipe"), "app: refused: it is not signed");
+        Assert.Contains("signed by anna", web.Run("event", Sign, "-wait", "-node=app", "wipe"), StringComparison.Ordinal);
+        web.Run("event", "-wait", "-node=app", "mail");
+        web.Run("event", "-wait", "-node=app", "local");
+        Assert.Contains("* = anna:", web.Run("info", $"-rpc-addr={Address}:{Agent.RpcPort}"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -137,6 +179,15 @@ public sealed class TokenSettingTests : InviteTest
 
     private static void AssertHidden(string token, string text) =>
         Assert.DoesNotContain(token[50..90], text, StringComparison.Ordinal);
+
+    private Machine WithSigner()
+    {
+        string key = Machine.Succeed(CliResult.Of(Binaries.Ours, "keygen", Sign)).Trim();
+        Machine web = Blank("web1");
+        Machine.Succeed(web.Init($"-signer=anna:{key}", "-allow-unsigned=mail"));
+        Write("web1/signers.json", $$$"""{"signers": {"*": ["anna:{{{key}}}"]}}""");
+        return web.Start();
+    }
 
     private string[] Flags() =>
     [

@@ -121,7 +121,7 @@ def join_token() -> None:
 
 
 def beside_server() -> None:
-    """A container with join_no_signers, running or killed, does not stop the deploy that removes a person."""
+    """A container that has joined with a token, running or killed, does not stop the deploy that removes a person."""
     podman("run", "-d", "--network=test", "--name=server", "--hostname=server", "--entrypoint=sh", "serf", "-ec", """
         for name in anna bob; do serf keygen -sign=$name.key >$name.pub; done
         echo "anna:$(cat anna.pub)" >team
@@ -136,7 +136,7 @@ def beside_server() -> None:
         check(result.returncode == code and text in output, f"{words}: code {result.returncode}, {output}")
 
     run(*serf, "wait", "-ready")
-    podman("run", "-d", "--network=test", "--name=app", "--hostname=app", "--env=SERF_AGENT_JOIN_NO_SIGNERS=true",
+    podman("run", "-d", "--network=test", "--name=app", "--hostname=app",
            f"--env=SERF_JOIN_TOKEN={run(*serf, 'invite')}", "serf")
     run(*serf, "wait", "-alive=2")
     expect(0, "left out: app", "run", "-sign=bob.key", "true")

@@ -169,7 +169,7 @@ internal sealed record AgentOptions
         {
             return Complete(config, handlers, machine, warnings.Warnings) with
             {
-                SignerListings = listings,
+                SignerListings = [.. listings, .. SignerListing.InheritedIn(config, listings)],
                 RemovedSigners = RemovedSigners.Load(config.Get(Settings.KeyringFile)),
             };
         }

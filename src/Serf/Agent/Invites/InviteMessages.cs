@@ -144,8 +144,11 @@ internal sealed record AdmissionResponse(string Refusal)
     /// <summary>It is left out if it is empty, and nothing follows.</summary>
     public RemovedSigners Removed { get; set; } = new();
 
-    /// <summary>They are sent last, if there are any.</summary>
+    /// <summary>They are left out if there are none, and nothing follows.</summary>
     public InheritedNames Names { get; set; } = InheritedNames.None;
+
+    /// <summary>Who may sign which name; null if the inviter's release does not tell.</summary>
+    public InheritedSigners? NameSigners { get; set; }
 
     /// <param name="nonce">The nonce of the request.</param>
     /// <returns>Null if the content is damaged, or belongs to another request.</returns>
@@ -173,15 +176,9 @@ internal sealed record AdmissionResponse(string Refusal)
         {
             response.KnowsName = reader.Number() == 1;
             response.ClusterId = ByteString.Copy(reader.Text());
-            response.Removed = reader.Rest.IsEmpty ? new() : RemovedSigners.Read(ref reader);
-            if (!reader.Rest.IsEmpty)
+            if (!response.TryReadRights(ref reader))
             {
-                response.Names = new(ReadTexts(ref reader), ReadTexts(ref reader));
-            }
-
-            if (!reader.Rest.IsEmpty && response.Names.Open.Count == 0)
-            {
-                response.Names = response.Names with { OmittedCount = (int)reader.Number(int.MaxValue) };
+                return null;
             }
         }
 
@@ -236,25 +233,58 @@ internal sealed record AdmissionResponse(string Refusal)
             {
                 Varint.Write(knowsName ? 1u : 0, output);
                 Varint.WriteText(ClusterId.Span, output);
-                if (!Removed.IsEmpty || !Names.IsEmpty)
-                {
-                    Removed.Write(output);
-                }
-
-                if (!Names.IsEmpty)
-                {
-                    WriteList(Names.Open.ConvertAll(ByteString.FromText), output);
-                    WriteList(Names.Exceptions.ConvertAll(ByteString.FromText), output);
-                }
-
-                if (Names.OmittedCount > 0)
-                {
-                    Varint.Write((ulong)Names.OmittedCount, output);
-                }
+                WriteRights(output);
             }
         }
 
         return output.Written.ToArray();
+    }
+
+    /// <returns>False if they are damaged.</returns>
+    private bool TryReadRights(ref VarintReader reader)
+    {
+        Removed = reader.Rest.IsEmpty ? new() : RemovedSigners.Read(ref reader);
+        if (!reader.Rest.IsEmpty)
+        {
+            Names = new(ReadTexts(ref reader), ReadTexts(ref reader));
+        }
+
+        if (!reader.Rest.IsEmpty)
+        {
+            Names = Names with { OmittedCount = (int)reader.Number(int.MaxValue) };
+        }
+
+        if (reader.Rest.IsEmpty)
+        {
+            return true;
+        }
+
+        NameSigners = InheritedSigners.Read(ref reader);
+        return NameSigners is not null;
+    }
+
+    // A field is left out if it is empty, and nothing follows.
+    private void WriteRights(ByteBuffer output)
+    {
+        bool hasCount = NameSigners is not null || Names.OmittedCount > 0;
+        bool hasNames = hasCount || !Names.IsEmpty;
+        if (hasNames || !Removed.IsEmpty)
+        {
+            Removed.Write(output);
+        }
+
+        if (hasNames)
+        {
+            WriteList(Names.Open.ConvertAll(ByteString.FromText), output);
+            WriteList(Names.Exceptions.ConvertAll(ByteString.FromText), output);
+        }
+
+        if (hasCount)
+        {
+            Varint.Write((ulong)Names.OmittedCount, output);
+        }
+
+        NameSigners?.Write(output);
     }
 
     private static void WriteList(List<ByteString> items, ByteBuffer output)

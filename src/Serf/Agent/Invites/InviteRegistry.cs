@@ -306,6 +306,7 @@ internal sealed class InviteRegistry(
             ClusterId = ClusterId,
             Removed = signers().Removed,
             Names = InheritedNames.Of(signers().Names),
+            NameSigners = InheritedSigners.Of(signers().Names),
         };
     }
 

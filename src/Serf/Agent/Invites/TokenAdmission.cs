@@ -24,9 +24,12 @@ internal sealed record TokenAdmission(InviteToken Token, string KeyringPath)
     private string PendingPath => KeyringPath + ".join";
 
     /// <summary>The addresses that the last admission has named; empty before the first.</summary>
-    public IReadOnlyList<string> EarlierMembers => Exists(KeyringPath + SettingsSuffix)
-        ? ConfigFile.Load(KeyringPath + SettingsSuffix, new ConfigWarnings())[0].Get(Settings.RetryJoin)
-        : [];
+    public IReadOnlyList<string> EarlierMembers => Earlier.Get(Settings.RetryJoin);
+
+    // What the last admission has saved.
+    private AgentConfig Earlier => Exists(KeyringPath + SettingsSuffix)
+        ? ConfigFile.Load(KeyringPath + SettingsSuffix, new ConfigWarnings())[0]
+        : new();
 
     /// <summary>Adds the keyring file and what the inviter has sent to the settings, also without the token.</summary>
     /// <returns>Null unless the agent must be admitted before it starts.</returns>
@@ -103,7 +106,16 @@ internal sealed record TokenAdmission(InviteToken Token, string KeyringPath)
             sent.Add(Settings.Ephemeral, true);
         }
 
-        sent.Add(Settings.RunSigners, config.Get(Settings.JoinNoSigners) ? [] : admission.Signers);
+        if (TakesRunSigners(config))
+        {
+            sent.Add(Settings.RunSigners, admission.Signers);
+        }
+        else
+        {
+            sent.Add(Settings.JoinNoSigners, true);
+        }
+
+        sent.Add(Settings.Signers, admission.NameSigners?.Entries ?? Earlier.Get(Settings.Signers));
         Write(KeyringPath + SettingsSuffix, ByteText.ToBytes(sent.ToFile()));
         if (!admission.Removed.IsEmpty)
         {
@@ -121,6 +133,10 @@ internal sealed record TokenAdmission(InviteToken Token, string KeyringPath)
         Libc.RemoveFile(PendingPath);
         Libc.SyncDirectoryOf(PendingPath);
     }
+
+    // A node that only renews its key goes on as before.
+    private bool TakesRunSigners(AgentConfig config) => !config.Get(Settings.JoinNoSigners)
+        && (config.TurnsOff(Settings.JoinNoSigners) || Earlier.Has(Settings.RunSigners));
 
     private static bool Exists(string path) => Libc.CheckAccess(path) == 0;
 
@@ -166,6 +182,13 @@ internal sealed record TokenAdmission(InviteToken Token, string KeyringPath)
         Adopt(Settings.Profile);
         Adopt(Settings.RetryJoin);
         Adopt(Settings.Ephemeral);
+        config.Add(
+            Settings.Signers, InheritedSigners.Besides(sent.Get(Settings.Signers), config.Get(Settings.Signers)));
+        if (!config.TurnsOff(Settings.JoinNoSigners))
+        {
+            Adopt(Settings.JoinNoSigners);
+        }
+
         if (config.Has(Settings.EventStore) && !config.Get(Settings.JoinNoSigners))
         {
             Adopt(Settings.RunSigners);

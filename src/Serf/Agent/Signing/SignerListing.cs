@@ -16,6 +16,14 @@ internal sealed record SignerListing(string Name, Signer Signer, string Text, st
     /// <summary>What the key may sign, for messages.</summary>
     public string Subject => IsForCommands ? "commands" : GoText.Quote(Name);
 
+    /// <summary>The signers of names that a join token has added to the settings.</summary>
+    /// <param name="own">Those of the node's files and variables.</param>
+    public static List<SignerListing> InheritedIn(AgentConfig config, List<SignerListing> own)
+    {
+        HashSet<string> ownNames = [.. own.ConvertAll(static listing => listing.Name)];
+        return In(config).FindAll(listing => !listing.IsForCommands && !ownNames.Contains(listing.Name));
+    }
+
     /// <summary>A signer that a file repeats under the same name is listed once.</summary>
     public static List<SignerListing> In(AgentConfig file)
     {

@@ -13,7 +13,7 @@ internal static class TokenJoin
     // Containers start in any order, and nobody is there to repeat a command.
     private static readonly TimeSpan _timeout = TimeSpan.FromDays(365);
 
-    /// <param name="notes">Receives a line if the inviter is not there yet, and for data that is set aside.</param>
+    /// <param name="notes">Receives a line if the inviter is not there yet, and for whatever is left out.</param>
     /// <exception cref="SerfException">The node is not admitted.</exception>
     public static void Run(TokenAdmission admission, AgentOptions options, AgentNetwork network, TextWriter notes)
     {
@@ -27,10 +27,22 @@ internal static class TokenJoin
             StoredData data = new(options.Config, admission.KeyringPath) { EarlierMembers = admission.EarlierMembers };
             data.Enter(response, client.Inviter, notes);
             admission.Save(response, options.Config);
+            if (!options.Config.Has(Settings.Signers) && WarningOf(response.NameSigners) is { } warning)
+            {
+                notes.Write($"Warning: {warning}. Set signers here\n");
+            }
         }
         catch (SerfException exception)
         {
             throw new SerfException("Error joining with the token: " + exception.Message);
         }
     }
+
+    private static string? WarningOf(InheritedSigners? signers) => signers switch
+    {
+        null => "the inviting node has an earlier release, which does not tell which names need a signature",
+        { IsOmitted: true } => $"the signers of the inviting node take more than {InheritedSigners.SizeMax / 1024} "
+            + "KiB, so this node refuses all events",
+        _ => null,
+    };
 }
