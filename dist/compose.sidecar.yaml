@@ -44,7 +44,8 @@ services:
       SERF_AGENT_RETRY_JOIN: serf
       SERF_AGENT_TAGS: role=web
       SERF_AGENT_HTTP_ADDR: 0.0.0.0:7374
-      # The token that the agent asks for, and the one that commands in this container send.
+      # Other containers need a token to send. This is the one that the agent asks for,
+      # and the one that commands in this container send.
       SERF_AGENT_RPC_AUTH: &token ${SERF_RPC_AUTH:?set it to another output of serf keygen}
       SERF_RPC_AUTH: *token
       # Waits while the application restarts, posts the payload, and fails if the application refuses it.

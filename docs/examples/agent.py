@@ -2,7 +2,7 @@ import json
 from urllib.request import Request, urlopen
 
 URL = "http://127.0.0.1:7374"
-HEADERS = {}  # If the agent has a token: {"Authorization": "Bearer TOKEN"}
+HEADERS = {}  # If a request needs the token: {"Authorization": "Bearer TOKEN"}
 
 def call(path, body=None):
     """Sends a GET, or a POST if there is a body. Returns a list of JSON objects."""

@@ -1,10 +1,11 @@
 import json
-from urllib.request import urlopen
+import os
+from urllib.request import Request, urlopen
 
 ALPHA, BETA, GAMMA = (f"http://127.0.0.{number}:7374/v1/" for number in (2, 3, 4))
 
-def call(url, body=None):  # POST if there is a body; returns one object per line
-    with urlopen(url, body) as response:
+def call(url, body=None, headers={}):  # POST if there is a body; returns one object per line
+    with urlopen(Request(url, body, headers)) as response:
         return [json.loads(line) for line in response]
 
 def await_members(query, count):
@@ -24,6 +25,7 @@ for line in call(ALPHA + "query/system?tag=role=db", b""):
 
 call(GAMMA + "leave", b"")
 await_members("status=left", 1)
-print(call(ALPHA + "keys/rotate", b"")[0]["steps"][-1])
+token = {"Authorization": "Bearer " + os.environ["TOKEN"]}  # The keys always need it.
+print(call(ALPHA + "keys/rotate", b"", token)[0]["steps"][-1])
 call(BETA + "leave", b"")
 call(ALPHA + "leave", b"")

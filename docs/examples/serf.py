@@ -73,10 +73,11 @@ class Serf:
     """A connection to an agent. Supports one open stream at a time."""
 
     # Commands whose reply has a body.
-    WITH_BODY = {"alarms", "cancel-job", "clear-failed-jobs", "clear-queue", "create-queue", "delete-queue", "drain",
-                 "get-coordinate", "handlers", "install-key", "invite", "jobs", "join", "kept", "list-keys", "members",
-                 "members-filtered", "once", "once-forget", "publish", "publish-to", "queues", "reload", "remove-key",
-                 "reset-voters", "resume", "retry-jobs", "rotate-keys", "skip-handler", "stats", "upload", "use-key"}
+    WITH_BODY = {"alarms", "cancel-job", "clear-failed-jobs", "clear-queue", "create-queue", "dashboard",
+                 "delete-queue", "drain", "get-coordinate", "handlers", "install-key", "invite", "jobs", "join",
+                 "kept", "list-keys", "members", "members-filtered", "once", "once-forget", "publish", "publish-to",
+                 "queues", "reload", "remove-key", "reset-voters", "resume", "retry-jobs", "rotate-keys",
+                 "skip-handler", "stats", "upload", "use-key"}
 
     def __init__(self):
         address = os.environ.get("SERF_RPC_ADDR") or "127.0.0.1:7373"

@@ -81,14 +81,17 @@ internal sealed partial class HttpTarget : FuzzTarget
     private static string Answer(ReadOnlySpan<byte> requests, int pieceSize, bool isGuarded)
     {
         ByteString node = ByteString.FromText("a");
-        FakeAgent agent = new() { AuthKey = isGuarded ? ByteString.FromText("token") : default };
+        FakeAgent agent = new();
         EventFeeds feeds = new(new RecentEvents(), node, agent.Members);
         MetricsPage metrics = new(agent, node, new AgentMetrics(), new RunTotals());
         agent.MemberList.Add(new(node, NodeAddress.FromIPv4(1, 2), Tags.Empty, MemberStatus.Alive, default));
-        HttpGate gate = new(agent.AuthKey, ["a"], isFile: false) { AllowsControl = true };
+        HttpGate gate = new(ByteString.FromText("token"), ["a"], isFile: false) { AllowsControl = true };
         HttpRouter site = new(agent, gate, new TokenGuard(), feeds, metrics, new NoEntropy());
         FakeOutput output = new();
-        HttpSession session = new(site, output, default);
+        HttpSession session = new(site, output, default)
+        {
+            Caller = isGuarded ? HttpCaller.Local : HttpCaller.TokenHolder,
+        };
         for (int start = 0; start < requests.Length && session.WantsInput; start += pieceSize)
         {
             session.Receive(requests.Slice(start, Math.Min(pieceSize, requests.Length - start)), default);

@@ -14,6 +14,9 @@ internal sealed partial class SerfNode
 {
     private Signers OwnSigners => _node.MemberSigners.Own;
 
+    /// <summary>Whether this node's handlers run for the name only with a signature.</summary>
+    public bool NeedsSignature(ByteString name) => OwnSigners.Of(name) is not null;
+
     /// <summary>Tells the members of the gate's present signers. The host may call this before the start.</summary>
     public void AnnounceSigners(Instant now)
     {

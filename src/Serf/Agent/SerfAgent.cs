@@ -237,6 +237,8 @@ internal sealed class SerfAgent
                 + $"but this agent listens on {_rpcPort.Address}");
         }
 
+        string httpToken = HttpToken.IsUsed(_options) ? HttpToken.Load(_options, _log) : "";
+        _api.Dashboard = new(_options.Get(Settings.HttpAddress), httpToken);
         _rpc = new RpcServer(listener, _api, _mailbox);
         Serve(_rpc);
     }

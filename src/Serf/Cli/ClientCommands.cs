@@ -16,6 +16,9 @@ internal static class ClientCommands
 
     private static CommandEntry[] Entries() =>
     [
+        new(
+            "dashboard", "Print an address that signs a browser in",
+            static flags => new DashboardCommand(flags)),
         new("deploy", "Roll out a version, also to nodes that come later", static flags => new DeployCommand(flags)),
         new(
             "event", "Send an event that runs handlers on all nodes",

@@ -45,7 +45,7 @@ internal static class CommandTable
         ("Set up a cluster", "init invite join agent install keygen"),
         ("Deploy and roll back", "deploy rollback kept"),
         ("Run commands, handlers and jobs", "run event query queue once"),
-        ("See what is happening", "top members history handlers monitor info watch wait"),
+        ("See what is happening", "top dashboard members history handlers monitor info watch wait"),
         ("Change the cluster or a node", "tags reload keys leave force-leave reset"),
         ("Examine the network", "reachability rtt decode"),
     ];

@@ -85,8 +85,10 @@ public sealed class HttpControlTests : BlackboxTest
         string control = "-config-file=" + Write("serf.json", """{"http_control": true}""");
         Agent agent = StartWithPort(
             "a", [control, "-event-handler=user=true", "-tag=old=1", $"-keyring-file={Write("keys", $"[\"{first}\"]")}"]);
-        using HttpPort port = new(agent.Address);
+        using HttpPort stranger = new(agent.Address);
+        using HttpPort port = new(agent.Address, (string)Printed("dashboard")["token"]!);
 
+        Assert.Equal(401, stranger.Get("/v1/keys").Status);
         Assert.Equal(200, port.Post("/v1/keys/install", second).Status);
         Assert.Equal(409, port.Post("/v1/keys/remove", first).Status);
         Assert.Equal(200, port.Post("/v1/keys/use", second).Status);

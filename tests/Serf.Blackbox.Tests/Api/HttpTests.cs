@@ -151,12 +151,11 @@ public sealed class HttpTests : BlackboxTest
     }
 
     [Fact]
-    public void A_port_for_other_hosts_without_a_token_gives_a_warning()
+    public void The_check_accepts_a_port_for_other_hosts_and_refuses_a_wrong_mode()
     {
         CliResult open = CliResult.Of(Binaries.Ours, "agent", "-check", "-http-addr=0.0.0.0:7374");
-        Assert.Contains("Anyone who can reach 0.0.0.0:7374 can read the cluster", open.Output + open.Error, StringComparison.Ordinal);
-        CliResult own = CliResult.Of(Binaries.Ours, "agent", "-check", "-http-addr=127.0.0.1:7374");
-        Assert.DoesNotContain("Everybody", own.Output + own.Error, StringComparison.Ordinal);
+        Assert.Equal(0, open.ExitCode);
+        Assert.DoesNotContain("0.0.0.0:7374", open.Error, StringComparison.Ordinal);
         CliResult wrong = CliResult.Of(Binaries.Ours, "agent", "-check", "-http-addr=unix:///tmp/a", "-http-mode=rw");
         Assert.Equal(1, wrong.ExitCode);
         Assert.Contains("\"rw\" is not a file mode", wrong.Output + wrong.Error, StringComparison.Ordinal);

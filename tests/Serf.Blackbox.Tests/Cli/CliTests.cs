@@ -221,7 +221,7 @@ public sealed class CliTests : BlackboxTest
         string[] commands =
         [
             "init", "invite", "join", "agent", "install", "keygen", "deploy", "rollback", "kept",
-            "run", "event", "query", "queue", "once", "top", "members", "history", "handlers", "monitor", "info", "watch", "wait",
+            "run", "event", "query", "queue", "once", "top", "dashboard", "members", "history", "handlers", "monitor", "info", "watch", "wait",
             "tags", "reload", "keys", "leave", "force-leave", "reset", "reachability", "rtt", "decode",
             "completion", "dial-stdio", "settings", "version",
         ];

@@ -72,14 +72,13 @@ public sealed class DefaultAgentTests : BlackboxTest
         Servers servers = Keep(new Servers(Folder, 1));
         string log = servers.On(1, $$"""
             serf init
-            export SERF_AGENT_HTTP_ADDR='"127.0.0.1:7374"' SERF_AGENT_TAGS='pod=$(POD)' SERF_AGENT_BIND_PORT=1
+            export SERF_AGENT_TAGS='pod=$(POD)' SERF_AGENT_BIND_PORT=1
             {{SetUp}}
             serf leave
             wait
             cat serf.log
             """);
 
-        Assert.Contains("agent.http: Every user on this machine can", log, StringComparison.Ordinal);
         Assert.Contains("variables are not expanded (SERF_AGENT_TAGS)", log, StringComparison.Ordinal);
         Assert.Contains("SERF_AGENT_BIND_PORT: there is no such setting", log, StringComparison.Ordinal);
     }

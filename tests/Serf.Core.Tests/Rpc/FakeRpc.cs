@@ -84,6 +84,11 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
     public ByteString ReadAuthKey { get; set; }
 
+    /// <summary>The one name that needs no signature.</summary>
+    public string? OpenName { get; set; }
+
+    public bool NeedsSignature(ByteString name) => name.ToString() != OpenName;
+
     public void Write(LogLevel level, string text) => Lines.Add(level + " " + text);
 
     public IReadOnlyList<MemberInfo> Members() => MemberList;

@@ -18,7 +18,7 @@ public sealed class ReadOnlyTokenTests
     // Every other command must be refused, including those that are added later.
     private static readonly string[] _permitted =
     [
-        "handshake", "auth", "members", "members-filtered", "stream", "stop", "stats", "get-coordinate", "handlers",
+        "handshake", "auth", "members", "members-filtered", "stream", "stop", "stats", "get-coordinate", "handlers", "dashboard",
         "runs", "history", "ready", "queues", "jobs", "kept", "alarms",
     ];
 

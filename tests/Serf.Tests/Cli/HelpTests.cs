@@ -25,7 +25,7 @@ public sealed class HelpTests
 
         Assert.Equal(
             [
-                "agent", "completion", "decode", "deploy", "dial-stdio", "event", "force-leave", "handlers", "history", "info", "init", "install", "invite", "join", "kept",
+                "agent", "completion", "dashboard", "decode", "deploy", "dial-stdio", "event", "force-leave", "handlers", "history", "info", "init", "install", "invite", "join", "kept",
                 "keygen", "keys", "leave", "members", "monitor", "once", "query", "queue", "reachability", "reload", "reset", "rollback", "rtt", "run", "settings", "tags", "top",
                 "version", "wait", "watch",
             ],

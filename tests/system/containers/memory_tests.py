@@ -179,12 +179,13 @@ def many_retries() -> None:
         check_holds(count, "after a restart")
 
 
-def send_delayed(host: str, numbers: range) -> None:
+def send_delayed(host: str, token: str, numbers: range) -> None:
     """Each job has a delay of its own, between one hour and 70 days, and they are not sent in that order."""
     with contextlib.closing(http.client.HTTPConnection(host, HTTP_PORT, timeout=TRANSFER_SECONDS)) as connection:
         for number in numbers:
             minutes = 60 + number * 7919 % DELAYED_COUNT
-            connection.request("POST", f"/v1/event/mail?delay={minutes}m", f"{number:060}".encode())
+            connection.request("POST", f"/v1/event/mail?delay={minutes}m", f"{number:060}".encode(),
+                               {"Authorization": f"Bearer {token}"})
             response = connection.getresponse()
             body = response.read()
             check(response.status == 200, f"job {number} gets the status {response.status}: {body}")
@@ -195,8 +196,9 @@ def many_delays() -> None:
     with sender_and_sidecar(f"-http-addr=0.0.0.0:{HTTP_PORT}") as disk:
         podman("exec", "sender", "serf", "queue", "-create", "mail")
         host = inspect("sender", ".NetworkSettings.Networks.test.IPAddress")
+        token = podman("exec", "sender", "serf", "dashboard").strip().partition("#token=")[2]
         with ThreadPoolExecutor(CLIENT_COUNT) as pool:
-            list(pool.map(lambda first: send_delayed(host, range(first, DELAYED_COUNT, CLIENT_COUNT)),
+            list(pool.map(lambda first: send_delayed(host, token, range(first, DELAYED_COUNT, CLIENT_COUNT)),
                           range(CLIENT_COUNT)))
         check_holds(DELAYED_COUNT, "with different delays")
         check_keeps(DELAYED_COUNT, disk)

@@ -144,6 +144,9 @@ said 'apt-get'
 say "Open the dashboard"
 step dashboard
 locally 'it opens on the workstation' 'curl -fsS http://127.0.0.1:7374/ | grep -i "<title>"'
+locally 'its data needs the token' 'curl -fsS http://127.0.0.1:7374/v1/history 2>&1 | grep "error: 401"'
+locally 'the printed address has it' \
+    'curl -fsS --oauth2-bearer "$(serf dashboard | cut -d= -f2)" http://127.0.0.1:7374/v1/history | grep apt-get'
 
 # These systems have no Prometheus. example.sh runs a real one.
 say "Get alerts"
@@ -162,6 +165,7 @@ done
 step alerts
 host=web1
 for one in $members lb1; do check "it can scrape $one" "curl -fsS $(address_of "$one"):7374/metrics | grep '^serf_ready 1'"; done
+check 'another host gets no more' "curl -fsS $(address_of lb1):7374/v1/members 2>&1 | grep 'error: 401'"
 
 # example.sh has an application that hangs, an outage of all servers, and the alert.
 say "Avoid a server whose application hangs"

@@ -73,7 +73,9 @@ host=web1
 check 'the other handlers have stayed' 'serf handlers | grep one:queue && serf handlers | grep user:own'
 check 'the application gets neither the key nor an invite' 'export SERF_RPC_ADDR=unix:///run/serf/serf.sock
     serf keys -list && ! mailer-run serf keys -list && ! mailer-run serf invite &&
-    ! mailer-run cat /var/lib/serf/keyring.json && mailer-run curl -fsS localhost:7374/v1/keys 2>&1 | grep "error: 403"'
+    ! mailer-run cat /var/lib/serf/keyring.json && mailer-run curl -fsS localhost:7374/v1/keys 2>&1 | grep "error: 401"'
+check 'it reads nothing that is not its own' 'for path in history events queues/mail/jobs; do
+    mailer-run curl -fsS "localhost:7374/v1/$path" 2>&1 | grep "error: 401" || exit 1; done'
 check 'it sends no other name' 'mailer-run curl -fsS -d item localhost:7374/v1/event/own 2>&1 | grep "error: 403"'
 
 say "A release waits for a running job"
@@ -104,7 +106,7 @@ said 'the worker cannot start'
 locally 'm2 returns' 'serf rollback mailer-app m2'
 inside 'touch /tmp/stop'
 wait "$sender" || fail 'a job was not accepted'
-await 'no job is left' 'curl -fsS localhost:7374/v1/queues/mail/jobs | grep -F "\"jobs\":[]"'
+await 'no job is left' 'curl -fsS --oauth2-bearer "$(serf dashboard | cut -d= -f2)" localhost:7374/v1/queues/mail/jobs | grep -F "\"jobs\":[]"'
 cat "$directory"/web?"$mail_log/jobs" | grep '^job' >"$directory/done"
 [ "$(cut -d' ' -f1 "$directory/done" | sort)" = "$(sort "$directory/sent")" ] || fail 'not each job has run once'
 ! grep mixed "$directory/done" || fail 'the code has changed under a worker'

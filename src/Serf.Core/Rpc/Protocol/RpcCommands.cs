@@ -85,6 +85,9 @@ internal static class RpcCommands
     public static readonly RpcCommand<UploadRequest> Upload = new("upload", RpcResponseForm.Body);
     public static readonly RpcCommand<UploadPieceRequest> UploadPiece = new("upload-piece");
     public static readonly RpcCommand<InviteRequest> Invite = new("invite", RpcResponseForm.Body);
+
+    /// <summary>Read-only, because the reply has no token if the agent has <c>rpc_auth</c>.</summary>
+    public static readonly RpcCommand Dashboard = new("dashboard", RpcResponseForm.Body) { IsReadOnly = true };
     public static readonly RpcCommand<OnceRequest> Once = new("once", RpcResponseForm.Body);
     public static readonly RpcCommand<OnceRunRequest> OnceRun = new("once-run");
     public static readonly RpcCommand<OnceForgetRequest> OnceForget = new("once-forget", RpcResponseForm.Body);

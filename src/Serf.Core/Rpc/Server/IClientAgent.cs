@@ -47,6 +47,8 @@ internal interface IClientAgent
     /// <summary>The token of clients that may only read; empty for none.</summary>
     ByteString ReadAuthKey => default;
 
+    DashboardReply Dashboard => DashboardReply.None;
+
     /// <summary>The work queues of the cluster.</summary>
     IJobQueues Jobs { get; }
 
@@ -104,6 +106,9 @@ internal interface IClientAgent
 
     /// <summary>The protected names in effect, in order, each with its signers as <c>NAME:KEY</c>.</summary>
     IReadOnlyList<KeyValuePair<string, List<string>>> ProtectedNames => [];
+
+    /// <inheritdoc cref="SerfNode.NeedsSignature"/>
+    bool NeedsSignature(ByteString name) => true;
 
     /// <inheritdoc cref="SerfNode.RefusalByAll"/>
     string? RefusalByAll(ByteString wireName, EventTarget? target, bool isQuery = false) => null;

@@ -83,6 +83,7 @@ internal sealed partial class RpcSession
         { RpcCommands.Upload, static (session, request) => session.Upload(request) },
         { RpcCommands.UploadPiece, static (session, request) => session.UploadPiece(request) },
         { RpcCommands.Invite, static (session, request) => session.Invite(request) },
+        { RpcCommands.Dashboard, static session => session.Reply("", session._agent.Dashboard) },
         { RpcCommands.Once, static (session, request) => session.Once(request) },
         { RpcCommands.OnceRun, static (session, request) => session.ReportOnceRun(request) },
         { RpcCommands.OnceForget, static (session, request) => session.ForgetOnceJob(request) },

@@ -36,6 +36,7 @@ internal sealed class ClientConnection : IRpcOutput, IStreamOwner
         AcceptedAt = now;
         _driver = StreamDriver.Adopt(socket, this, server.Mailbox, server.Pending);
         ClientText = ClientListener.Describe(socket);
+        IsLocal = ClientListener.IsLocal(socket);
         Session = server.NewSession(this, now);
     }
 
@@ -60,6 +61,9 @@ internal sealed class ClientConnection : IRpcOutput, IStreamOwner
     public int PendingRecordCount => _driver.PendingRecordCount;
 
     public string ClientText { get; }
+
+    /// <inheritdoc cref="ClientListener.IsLocal"/>
+    public bool IsLocal { get; }
 
     int IStreamOwner.ReadSizeMax => Session.ReadSizeMax;
 

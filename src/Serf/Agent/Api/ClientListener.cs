@@ -92,6 +92,10 @@ internal sealed class ClientListener
         return $"unix:pid={process},uid={user}";
     }
 
+    /// <summary>Whether the client has come through a socket file, or from a loopback address.</summary>
+    public static bool IsLocal(Socket client) => client.AddressFamily == AddressFamily.Unix
+        || AgentNetwork.IsLoopback(SocketText.Address(client.RemoteEndPoint).Canonical());
+
     private static void Check(string address, out UnixEndPoint? endPoint, out NodeAddress bind)
     {
         endPoint = null;

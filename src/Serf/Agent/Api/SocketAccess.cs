@@ -40,6 +40,23 @@ internal static class SocketAccess
         : options.Get(Settings.RpcGroup).Length > 0 ? OwnerAndGroup
         : UnixListener.OwnerOnly;
 
+    /// <summary>Whether only the owner and root can connect to a socket file with this mode.</summary>
+    public static bool IsOwnerOnly(uint mode) => (mode & (GroupWrites | OthersWrite)) == 0;
+
+    /// <summary>Whether every user of this host can connect to the RPC port now. A reload can change that.</summary>
+    public static bool IsRpcOpenToAll(AgentOptions options)
+    {
+        string address = options.Get(Settings.RpcAddress);
+        if (!UnixEndPoint.HasScheme(address))
+        {
+            return true;
+        }
+
+        string path = UnixEndPoint.WithoutScheme(address);
+        return Libc.TryStat(path, out FileStat socket) && (socket.Permissions & OthersWrite) != 0
+            && SecretFile.IsReachableByAll(path, socket);
+    }
+
     /// <summary>Reads <c>/etc/group</c>. The static C library cannot load the modules for other databases.</summary>
     /// <returns><see cref="Libc.KeepOwner"/> for none.</returns>
     /// <exception cref="SerfException">There is no such group.</exception>

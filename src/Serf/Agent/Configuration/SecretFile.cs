@@ -49,10 +49,8 @@ internal static class SecretFile
                 && (directory.Mode & (OthersWrite | Sticky)) == OthersWrite))
         && IsReachableByAll(path, file);
 
-    private static string DirectoryOf(string path) =>
-        Path.GetDirectoryName(Libc.TargetOf(path)) is { Length: > 0 } name ? name : ".";
-
-    private static bool IsReachableByAll(string path, FileStat below)
+    /// <summary>Every user can enter all directories above the file.</summary>
+    public static bool IsReachableByAll(string path, FileStat below)
     {
         // The root is its own parent.
         string directory = DirectoryOf(path);
@@ -69,4 +67,7 @@ internal static class SecretFile
 
         return true;
     }
+
+    private static string DirectoryOf(string path) =>
+        Path.GetDirectoryName(Libc.TargetOf(path)) is { Length: > 0 } name ? name : ".";
 }

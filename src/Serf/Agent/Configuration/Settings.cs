@@ -110,7 +110,7 @@ internal static class Settings
         Flag = "encrypt=KEY",
         Help = "Gossip encryption key from \"serf keygen\". The key is 16, 24 or 32 bytes in base64, and "
             + "must be the same on every node. In a list with commas, the first key encrypts. "
-            + "Flags are visible in the process list, so prefer a file or "
+            + "The flag is in the process list until the agent has read it, so prefer a file or "
             + "the `SERF_ENCRYPT_KEY` environment variable. Event handlers do not inherit that variable.",
         IsSecret = true,
         WrongNames = ["key"],
@@ -235,8 +235,8 @@ internal static class Settings
     {
         Flag = "http-addr=ADDRESS",
         Help = "Address of the HTTP port, such as 127.0.0.1:7374. Use HOST:PORT, or unix:///PATH for a "
-            + "Unix socket. The port serves the dashboard, members, events, metrics and health checks. If "
-            + "an RPC token is set, HTTP clients must send it too. See [http.md](http.md).",
+            + "Unix socket. The port serves the dashboard, members, events, metrics and health checks. See "
+            + "[who may use what](http.md#access).",
         WrongNames = ["http", "http_port"],
     };
 
@@ -592,9 +592,9 @@ internal static class Settings
 
     public static readonly BoolSetting JoinNoSigners = new("join_no_signers", Joining)
     {
-        Help = "Set this in a container that should run no commands. When it joins with a token, it then does not "
-            + "take over the inviter's `run_signers`. As long as it has none of its own, commands and deploys leave "
-            + "it out, however it has joined.",
+        ComputedDefault = "true after a join with `join_token`",
+        Help = "Commands and deploys leave this node out, unless it has `run_signers` of its own. Set it to false "
+            + "before the first start with `join_token`, and the node takes over the inviter's `run_signers`.",
     };
 
     public static readonly NumberSetting RetryCountMax = new("retry_max_attempts", Joining)

@@ -16,7 +16,9 @@ internal static class RunJson
     /// <summary>One JSON object on a single line.</summary>
     /// <param name="kept">Says that the event may still run as a job; null if it does not.</param>
     /// <param name="isCutOff">The exit code of a command was lost in a restart that the client expected.</param>
-    public static string Line(string node, EventOutcome outcome, string? kept = null, bool isCutOff = false)
+    /// <param name="namesOthers">The line may have the IDs of other events.</param>
+    public static string Line(
+        string node, EventOutcome outcome, string? kept = null, bool isCutOff = false, bool namesOthers = true)
     {
         EventReport report = outcome.Reports[node];
         using JsonWriter json = new();
@@ -25,8 +27,12 @@ internal static class RunJson
         json.Text("state"u8, RunsRecord.NameOf(report.State));
         json.Key("success"u8).Bool(report.IsSuccess);
         json.Key("counted"u8).Bool(outcome.Of(node) != NodeOutcome.Excused);
-        _ = report.ReplacedBy is { } newer ? json.Text("replaced_by"u8, newer.ToString()) : json;
-        _ = report.IsOutOfOrder ? json.Text("out_of_order_with"u8, $"{report.OutOfOrderWith}") : json;
+        if (namesOthers)
+        {
+            _ = report.ReplacedBy is { } newer ? json.Text("replaced_by"u8, newer.ToString()) : json;
+            _ = report.IsOutOfOrder ? json.Text("out_of_order_with"u8, $"{report.OutOfOrderWith}") : json;
+        }
+
         _ = report.Signer.Length > 0 ? json.Text("signer"u8, report.Signer) : json;
         _ = report is { IsJob: true, State: RunState.Ended } ? json.Key("job"u8).Bool(true) : json;
         _ = report.Fetched is { } fetched ? json.Number("fetched_percent"u8, fetched / 10) : json;

@@ -72,7 +72,7 @@ internal static class AgentSetup
         }
 
         StartStep.Rpc.Run(() => CheckRpc(loaded, machine, log));
-        StartStep.Http.Run(() => HttpServer.Check(loaded, log));
+        StartStep.Http.Run(() => HttpServer.Check(loaded));
         WarnOfLateErrors(options, log);
         List<AgentWarning> review = SettingReview.Of(options.Config, keys.Exist);
         review.AddRange(LifetimeReview.Of(options));

@@ -160,6 +160,8 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
     public void FindPosition(EventId id, Action<ulong?> found) =>
         FindRuns(id, (userEvent, _) => found(userEvent?.Position));
 
+    public void FindEvent(EventId id, Action<UserEvent?> found) => FindRuns(id, (userEvent, _) => found(userEvent));
+
     public void FindRuns(
         EventId id, Action<UserEvent?, List<HandlerResult>> found) => Run((store, _) =>
     {

@@ -36,6 +36,18 @@ internal interface IPastEvents
     /// <param name="found">Receives the position of the event, or null if it is not there.</param>
     void FindPosition(EventId id, Action<ulong?> found);
 
+    /// <param name="found">Receives the event, or null if it is not there.</param>
+    void FindEvent(EventId id, Action<UserEvent?> found) => FindPosition(id, position =>
+    {
+        if (position is not { } known)
+        {
+            found(null);
+            return;
+        }
+
+        Read(known, (events, _, _) => found(events is [{ } first, ..] && first.Id == id ? first : null));
+    });
+
     /// <param name="place">The default to begin with.</param>
     /// <param name="filter">The entries that it does not admit may be left out.</param>
     /// <param name="read">Receives the next entries, or null at the end, and the place behind them.</param>

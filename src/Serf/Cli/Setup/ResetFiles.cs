@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Agent.Api.Http;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Agent.Invites;
@@ -38,7 +39,7 @@ internal sealed class ResetFiles(NodePlace place, AgentConfig config)
         foreach (string keyring in moved == place.KeyringPath ? [moved] : (string[])[moved, place.KeyringPath])
         {
             files.AddRange([keyring, keyring + InviteFile.Suffix, keyring + RemovedKeys.Suffix]);
-            files.AddRange([keyring + ClusterFile.Suffix, keyring + RemovedSigners.Suffix]);
+            files.AddRange([keyring + ClusterFile.Suffix, keyring + RemovedSigners.Suffix, keyring + HttpToken.Suffix]);
         }
 
         if (Exists(place.ConfigPath))

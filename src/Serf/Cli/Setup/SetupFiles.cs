@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using System.Linq;
+using Serf.Agent.Api.Http;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Agent.Invites;
@@ -266,6 +267,15 @@ internal sealed class SetupFiles : IDisposable
     }
 
     public void WriteKeys(Keyring keyring) => Write(KeyringPath, ByteText.ToBytes(KeyringText.Of(keyring)));
+
+    /// <summary>Makes the token of the HTTP port, unless the node has one.</summary>
+    public void MakeHttpToken()
+    {
+        if (!Exists(KeyringPath + HttpToken.Suffix))
+        {
+            Write(KeyringPath + HttpToken.Suffix, HttpToken.NewFile());
+        }
+    }
 
     public string SignerPath(string name) => $"{_place.ConfigDirectory}/run-signer-{name}.json";
 

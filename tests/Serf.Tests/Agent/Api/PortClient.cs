@@ -105,7 +105,7 @@ internal sealed class PortClient(HttpFixture bed, bool isHttp)
     {
         FakeOutput output = new();
         string head = $"Authorization: Bearer {token}\r\nContent-Length: {forms.Body.Length}\r\n";
-        new HttpSession(bed.Site, output, default)
+        new HttpSession(bed.Site, output, default) { Caller = bed.Session.Caller }
             .Receive(Encoding.UTF8.GetBytes($"{forms.Line} HTTP/1.0\r\n{head}\r\n{forms.Body}"), default);
 
         // The results of an event begin with the first node that knows it.

@@ -130,15 +130,6 @@ public sealed class SettingReviewTests : IDisposable
         Assert.Equal("Warning: and 4900 more", warnings[^1]);
     }
 
-    [Theory]
-    [InlineData("\"http_control\": true", "control this agent and read the gossip keys")]
-    [InlineData("\"rpc_addr\": \"unix://FOLDER/rpc\"", "read the cluster and send events")]
-    [InlineData("\"http_control\": true, \"rpc_auth\": \"a\"", null)]
-    [InlineData("\"http_control\": false", null)]
-    public void A_loopback_HTTP_port_that_gives_away_more_than_usual_is_named(string setting, string? rights) => Assert.Equal(
-        rights is null ? [] : [$"Warning: Every user on this machine can {rights} over HTTP: set a token (rpc_auth) or use a Unix socket for http_addr"],
-        WarningsOf($$"""{"http_addr": "127.0.0.1:7374", {{setting.Replace("FOLDER", _folder, StringComparison.Ordinal)}}}"""));
-
     private string[] WarningsOf(string json)
     {
         string path = Path.Combine(_folder, "c.json");

@@ -75,7 +75,6 @@ public sealed class AgentSetupTests : IDisposable
     [InlineData("-rpc-addr=0.0.0.0:7373", "0.0.0.0:7373 can control this agent")]
     [InlineData("-rpc-addr=:7373", "can control this agent")]
     [InlineData("-rpc-addr=10.0.0.5:7373", "10.0.0.5:7373 can control this agent")]
-    [InlineData("-http-addr=0.0.0.0:7374", "0.0.0.0:7374 can read the cluster")]
     public void A_port_for_clients_that_other_hosts_can_use_is_a_warning(string flag, string warning)
     {
         string token = Path.Combine(_folder, "token");

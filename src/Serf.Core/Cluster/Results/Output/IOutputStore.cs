@@ -43,6 +43,9 @@ internal interface IOutputSink : IResultSink
     /// <summary>The client has the read-only token.</summary>
     bool IsReadOnly => false;
 
+    /// <summary>Where a newer event has replaced this one, the sink gets the output of the newer.</summary>
+    bool FollowsReplacement => true;
+
     /// <summary>While this is false, nobody is asked for more output.</summary>
     bool HasRoomForOutput { get; }
 

@@ -13,7 +13,7 @@ namespace Serf.Agent.Api.Http;
 /// Decides whether a request is accepted. A page from another site that is open in a browser can send
 /// requests to this port, too. It cannot choose the headers Host and Origin, so these are checked.
 /// </summary>
-/// <param name="token">The token of the RPC port; empty for none.</param>
+/// <param name="token">The token for full access: <c>rpc_auth</c>, or else the <see cref="HttpToken"/>.</param>
 /// <param name="hosts">Names under which this port is reached.</param>
 /// <param name="isFile">The port is a socket file, which web pages cannot reach.</param>
 internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hosts, bool isFile)
@@ -22,7 +22,15 @@ internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hos
 
     private readonly HashSet<string> _hosts = new(hosts, StringComparer.OrdinalIgnoreCase) { "localhost" };
 
-    public bool HasToken => !token.IsEmpty;
+    /// <summary>The answer to a caller that lacks the <see cref="HttpToken"/>.</summary>
+    public static HttpError NeedsToken { get; } = Unauthorized(
+        "this needs the header Authorization: Bearer TOKEN. To get the token of this node, run: serf dashboard");
+
+    /// <summary>The token is <c>rpc_auth</c>, which closes all but the page and the health checks.</summary>
+    public bool IsLocked { get; init; }
+
+    /// <summary>Tells whether all users of this host who reach the port could use the RPC port too.</summary>
+    public Func<bool> IsRpcOpen { get; init; } = static () => false;
 
     /// <inheritdoc cref="IClientAgent.ReadAuthKey"/>
     public ByteString ReadToken { get; init; }
@@ -62,12 +70,85 @@ internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hos
             : new HttpError(403, "this node does not have the name of the page: add it to http_hosts");
     }
 
-    public static bool HasBearer(ReadOnlySpan<byte> authorization) =>
-        authorization.Length > WordSize && Ascii.EqualsIgnoreCase(authorization[..WordSize], "bearer "u8);
+    /// <summary>Who a new connection is from, as long as it shows no token.</summary>
+    /// <param name="isLocal">It has come from a loopback address, or through a socket file.</param>
+    public HttpCaller CallerOf(bool isLocal)
+    {
+        if (IsLocked)
+        {
+            return HttpCaller.LockedOut;
+        }
 
-    public ClientAccess AccessOf(ReadOnlySpan<byte> authorization) => !HasToken ? ClientAccess.Full
-        : HasBearer(authorization) ? TokenGuard.AccessOf(authorization[WordSize..], token, ReadToken)
-        : ClientAccess.None;
+        if (!isLocal)
+        {
+            return HttpCaller.Remote;
+        }
+
+        return IsRpcOpen() ? HttpCaller.RpcUser : HttpCaller.Local;
+    }
+
+    /// <returns>Null unless the header has one of the tokens.</returns>
+    public HttpCaller? HolderOf(ReadOnlySpan<byte> authorization)
+    {
+        if (!HasBearer(authorization))
+        {
+            return null;
+        }
+
+        return TokenGuard.AccessOf(authorization[WordSize..], token, ReadToken) switch
+        {
+            ClientAccess.Full => HttpCaller.TokenHolder,
+            ClientAccess.ReadOnly => HttpCaller.Reader,
+            _ => null,
+        };
+    }
+
+    /// <summary>Whether a token would give the caller anything on such a route.</summary>
+    public static bool GainsByToken(HttpCaller caller, HttpRight right) =>
+        caller < LeastCallerOf(right) || (caller == HttpCaller.Local && right == HttpRight.Local);
+
+    /// <returns>Null if the caller may use the route.</returns>
+    public HttpError? CheckRight(HttpCaller caller, HttpRoute route, ReadOnlySpan<byte> authorization)
+    {
+        if (caller == HttpCaller.Reader && !route.IsReadOnly)
+        {
+            return new HttpError(403, "the token is read-only");
+        }
+
+        // A token would not help, so this comes first.
+        if (caller >= HttpCaller.RpcUser && route.Right is HttpRight.Control or HttpRight.Keys && !AllowsControl)
+        {
+            return CheckControl("this");
+        }
+
+        return caller < LeastCallerOf(route.Right) ? RefusalOf(authorization) : null;
+    }
+
+    /// <summary>The answer to a caller without a valid token.</summary>
+    public HttpError RefusalOf(ReadOnlySpan<byte> authorization)
+    {
+        if (HasBearer(authorization))
+        {
+            return Unauthorized("the token is wrong");
+        }
+
+        return IsLocked ? Unauthorized("the header Authorization must be: Bearer TOKEN") : NeedsToken;
+    }
+
+    private static HttpCaller LeastCallerOf(HttpRight right) => right switch
+    {
+        HttpRight.None => HttpCaller.LockedOut,
+        HttpRight.Monitor => HttpCaller.Remote,
+        HttpRight.Local => HttpCaller.Local,
+        HttpRight.Read => HttpCaller.Reader,
+        HttpRight.Token or HttpRight.Control => HttpCaller.RpcUser,
+        _ => HttpCaller.TokenHolder,
+    };
+
+    private static HttpError Unauthorized(string text) => new(401, text, "WWW-Authenticate: Bearer realm=\"serf\"\r\n");
+
+    private static bool HasBearer(ReadOnlySpan<byte> authorization) =>
+        authorization.Length > WordSize && Ascii.EqualsIgnoreCase(authorization[..WordSize], "bearer "u8);
 
     private bool IsOwn(ReadOnlySpan<byte> host)
     {

@@ -1,3 +1,4 @@
+using Serf.Agent.Api.Http.Endpoints;
 using Serf.Agent.Json;
 using Serf.Primitives;
 
@@ -30,8 +31,17 @@ internal sealed class HttpRequest(HttpSession session, HttpParameters parameters
 
     public Instant Now { get; init; }
 
+    public HttpCaller Caller { get; init; }
+
     /// <summary>The client has sent the read-only token.</summary>
-    public bool IsReadOnly { get; init; }
+    public bool IsReadOnly => Caller == HttpCaller.Reader;
+
+    /// <summary>What the client may learn from the results of the event that it sends or names.</summary>
+    public ResultAccess Results
+    {
+        get => Caller > HttpCaller.Local ? ResultAccess.All : field;
+        set;
+    } = ResultAccess.OwnEvent;
 
     /// <summary>It asks the agent to leave.</summary>
     public bool IsLeave { get; set; }

@@ -8,14 +8,23 @@ internal enum HttpRight : byte
 {
     None,
 
+    /// <summary>Anyone, unless the agent has <c>rpc_auth</c>.</summary>
+    Monitor,
+
+    /// <summary>Any local user too. <see cref="Endpoints.OpenEvents"/> limits it to some events.</summary>
+    Local,
+
     /// <summary>Either token. The route sends nothing, changes nothing and shows no key.</summary>
     Read,
 
-    /// <summary>The token for full access, if the agent has one.</summary>
+    /// <summary>The token for full access, or access to the RPC port.</summary>
     Token,
 
-    /// <summary>The token, and the setting <c>http_control</c>.</summary>
+    /// <summary>The same, and the setting <c>http_control</c>.</summary>
     Control,
+
+    /// <summary>That setting, and the token itself.</summary>
+    Keys,
 }
 
 /// <summary>One path of the HTTP port.</summary>
@@ -29,6 +38,9 @@ internal sealed class HttpRoute(string line, HttpRight right, Func<HttpRequest, 
     public string Line => line;
 
     public HttpRight Right => right;
+
+    /// <summary>The read-only token permits it.</summary>
+    public bool IsReadOnly => !_isPost && right != HttpRight.Keys;
 
     /// <summary>The route uses the body. Otherwise a POST must not have a body.</summary>
     public bool TakesBody { get; init; }

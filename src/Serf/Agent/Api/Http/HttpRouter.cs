@@ -35,6 +35,8 @@ internal sealed class HttpRouter(
 
     public TokenGuard Guard => guard;
 
+    public HttpGate Gate => gate;
+
     /// <summary>Set before the first client comes.</summary>
     public HttpRoom Room { get; set; } = new(HttpRoom.ConnectionCountMin);
 
@@ -43,9 +45,8 @@ internal sealed class HttpRouter(
     public HttpRoute[] Routes => field ??= NewRoutes();
 
     /// <summary>Looks at the head only, so that nothing is read for an unauthorized client.</summary>
-    /// <param name="client">The address of the client.</param>
     /// <returns>Null if the request will be answered.</returns>
-    public HttpError? Check(in HttpHead head, string client, Instant now)
+    public HttpError? Check(HttpSession session, in HttpHead head, Instant now)
     {
         if (gate.CheckPlace(head) is { } error)
         {
@@ -53,20 +54,17 @@ internal sealed class HttpRouter(
         }
 
         HttpRoute? route = Find(head.Path, out _);
-        ClientAccess access = AccessOf(route, head);
-        if (access == ClientAccess.None)
+        HttpCaller caller = CallerOf(session, route, head, out bool isWrongToken);
+        if (isWrongToken && guard.Missed(head.Authorization, now))
         {
-            if (!head.Authorization.IsEmpty && guard.Missed(head.Authorization, now))
-            {
-                agent.Log.Write(
-                    LogLevel.Warn,
-                    $"agent.http: Many invalid tokens, the last from {client}: each has to wait now");
-            }
+            agent.Log.Write(
+                LogLevel.Warn,
+                $"agent.http: Many invalid tokens, the last from {session.ClientText}: each has to wait now");
+        }
 
-            string text = HttpGate.HasBearer(head.Authorization)
-                ? "the token is wrong"
-                : "the header Authorization must be: Bearer TOKEN";
-            return new HttpError(401, text, "WWW-Authenticate: Bearer realm=\"serf\"\r\n");
+        if (caller == HttpCaller.LockedOut && route?.Right != HttpRight.None)
+        {
+            return gate.RefusalOf(head.Authorization);
         }
 
         if (route is null)
@@ -74,11 +72,7 @@ internal sealed class HttpRouter(
             return head.IsForServer ? null : new HttpError(404, "nothing is here: see docs/http.md");
         }
 
-        return route.CheckMethod(head) ?? (head.IsOptions ? null
-            : access == ClientAccess.ReadOnly && route.Right != HttpRight.Read
-                ? new HttpError(403, "the token is read-only")
-            : route.Right == HttpRight.Control ? gate.CheckControl("this")
-            : null);
+        return route.CheckMethod(head) ?? (head.IsOptions ? null : gate.CheckRight(caller, route, head.Authorization));
     }
 
     /// <summary>How long a request will follow the runs of an event; zero if it will not.</summary>
@@ -121,7 +115,7 @@ internal sealed class HttpRouter(
             KeyCount = head.KeyCount,
             Trace = TraceMark.IsValid(head.Trace) ? ByteString.Copy(head.Trace) : default,
             Now = now,
-            IsReadOnly = AccessOf(route, head) == ClientAccess.ReadOnly,
+            Caller = CallerOf(session, route, head, out _),
         });
         if (error is not null)
         {
@@ -129,16 +123,27 @@ internal sealed class HttpRouter(
         }
     }
 
-    // An open route does not look at the token, or it would let clients guess without a delay.
-    private ClientAccess AccessOf(HttpRoute? route, in HttpHead head) =>
-        route?.Right == HttpRight.None ? ClientAccess.Full : gate.AccessOf(head.Authorization);
+    // A token that would change nothing is not looked at, so an outdated one does no harm and tells nothing.
+    private HttpCaller CallerOf(HttpSession session, HttpRoute? route, in HttpHead head, out bool isWrongToken)
+    {
+        isWrongToken = false;
+        if (head.Authorization.IsEmpty || !HttpGate.GainsByToken(session.Caller, route?.Right ?? HttpRight.Monitor))
+        {
+            return session.Caller;
+        }
+
+        HttpCaller? holder = gate.HolderOf(head.Authorization);
+        isWrongToken = holder is null;
+        return holder ?? session.Caller;
+    }
 
     private HttpRoute[] NewRoutes()
     {
         MemberEndpoints members = new(agent, feeds);
-        EventEndpoints events = new(agent, feeds, gate);
+        OpenEvents open = new(agent, feeds.Past);
+        EventEndpoints events = new(agent, feeds, gate, open);
         ControlEndpoints control = new(agent, gate);
-        QueueEndpoints queues = new(agent, gate);
+        QueueEndpoints queues = new(agent, gate, open);
         return
         [
             new("GET /", HttpRight.None, request => request.Parameters.Rest() ?? RespondPage(request.Session)),
@@ -146,14 +151,14 @@ internal sealed class HttpRouter(
             new("GET /readyz", HttpRight.None, request => agent.UnhealthyReason is { } reason
                 ? RespondText(request, 503, reason)
                 : RespondText(request, 200, "ready")),
-            new("GET /metrics", HttpRight.Read, request =>
+            new("GET /metrics", HttpRight.Monitor, request =>
                 request.Parameters.Rest() ?? RespondMetrics(request)),
-            new("GET /v1/members", HttpRight.Read, members.List),
-            new("GET /v1/members/*", HttpRight.Read, members.Show),
+            new("GET /v1/members", HttpRight.Local, members.List),
+            new("GET /v1/members/*", HttpRight.Local, members.Show),
             new("GET /v1/coordinates", HttpRight.Read, members.ListCoordinates),
-            new("GET /v1/targets", HttpRight.Read, members.ListTargets),
+            new("GET /v1/targets", HttpRight.Monitor, members.ListTargets),
             new("GET /v1/events", HttpRight.Read, events.Follow),
-            new("GET /v1/events/*", HttpRight.Read, request => events.FollowRuns(request, isRetry: false))
+            new("GET /v1/events/*", HttpRight.Local, open.GuardEvent(request => events.FollowRuns(request, false)))
             {
                 FollowsRuns = true,
             },
@@ -165,16 +170,16 @@ internal sealed class HttpRouter(
                 request.Parameters.Rest() ?? request.Reply(KeptJson.Write(new(), agent.Kept(), claims: []))),
             new("GET /v1/queues", HttpRight.Read, queues.List),
             new("GET /v1/queues/*/jobs", HttpRight.Read, queues.ListJobs),
-            new("GET /v1/jobs/*", HttpRight.Read, queues.Show),
-            new("POST /v1/event/*", HttpRight.Token, events.SendEvent) { TakesBody = true, FollowsRuns = true },
-            new("POST /v1/query/*", HttpRight.Token, events.SendQuery) { TakesBody = true },
+            new("GET /v1/jobs/*", HttpRight.Local, open.GuardJob(queues.Show)),
+            new("POST /v1/event/*", HttpRight.Local, events.SendEvent) { TakesBody = true, FollowsRuns = true },
+            new("POST /v1/query/*", HttpRight.Local, events.SendQuery) { TakesBody = true },
             new("POST /v1/events/*/retry", HttpRight.Token, request => events.FollowRuns(request, true))
             {
                 FollowsRuns = true,
             },
             new("POST /v1/members/*/force-leave", HttpRight.Token, control.ForceLeave),
             new("POST /v1/jobs/*/retry", HttpRight.Token, queues.Retry),
-            new("POST /v1/jobs/*/cancel", HttpRight.Token, queues.Cancel),
+            new("POST /v1/jobs/*/cancel", HttpRight.Local, open.GuardJob(queues.Cancel)),
             new("POST /v1/queues/*/retry", HttpRight.Token, queues.RetryAll),
             new("POST /v1/queues/*/clear-failed", HttpRight.Token, queues.ClearFailed),
             new("POST /v1/queues/*/create", HttpRight.Control, queues.Create),
@@ -186,7 +191,7 @@ internal sealed class HttpRouter(
             new("POST /v1/join", HttpRight.Control, control.Join),
             new("POST /v1/leave", HttpRight.Control, control.Leave),
             new("POST /v1/tags", HttpRight.Control, control.SetTags),
-            new("POST /v1/keys/rotate", HttpRight.Control, control.RotateKeys),
+            new("POST /v1/keys/rotate", HttpRight.Keys, control.RotateKeys),
             Keys("GET /v1/keys", KeyOperation.List),
             Keys("POST /v1/keys/install", KeyOperation.Install),
             Keys("POST /v1/keys/use", KeyOperation.Use),
@@ -194,7 +199,7 @@ internal sealed class HttpRouter(
         ];
 
         HttpRoute Keys(string line, KeyOperation operation) =>
-            new(line, HttpRight.Control, request => control.ChangeKeys(request, operation))
+            new(line, HttpRight.Keys, request => control.ChangeKeys(request, operation))
             {
                 TakesBody = true,
             };

@@ -33,28 +33,27 @@ internal sealed class HttpServer(
     protected override bool QueuesClients => true;
 
     /// <summary>Creates the HTTP port from the settings.</summary>
-    /// <param name="guard">The guard of the RPC port, which has the same token.</param>
+    /// <param name="guard">The guard of the RPC port, which may have the same token.</param>
     /// <exception cref="SerfException">The port cannot be opened.</exception>
     public static HttpServer Open(
         AgentOptions options, IClientAgent agent, TokenGuard guard, IPastEvents past, AgentMetrics metrics,
         NodeMailbox mailbox)
     {
         string address = options.Get(Settings.HttpAddress);
-        ClientListener listener = ClientListener.Open(address, SocketAccess.ModeOf(options, Settings.HttpMode));
-        NodeAddress bound = SocketText.Address(listener.Socket.LocalEndPoint);
-        if ((OpenPort.WarningOf(options, bound, RightsOf(options)) ?? LocalWarningOf(options)) is { } warning)
-        {
-            agent.Log.Write(LogLevel.Warn, "agent.http: " + warning);
-        }
-
+        uint mode = SocketAccess.ModeOf(options, Settings.HttpMode);
+        ClientListener listener = ClientListener.Open(address, mode);
         ByteString node = ByteString.FromText(options.Get(Settings.NodeName));
-        HttpGate gate = new(
-            agent.AuthKey,
-            [node.ToString(), .. options.Get(Settings.HttpHosts)],
-            UnixEndPoint.HasScheme(address))
+        bool isFile = UnixEndPoint.HasScheme(address);
+        bool isLocked = !agent.AuthKey.IsEmpty;
+        ByteString token = isLocked ? agent.AuthKey : ByteString.FromText(agent.Dashboard.Token);
+        HttpGate gate = new(token, [node.ToString(), .. options.Get(Settings.HttpHosts)], isFile)
         {
             AllowsControl = options.Get(Settings.HttpControl),
             ReadToken = agent.ReadAuthKey,
+            IsLocked = isLocked,
+
+            // The agent's own user can always open the RPC socket.
+            IsRpcOpen = () => (isFile && SocketAccess.IsOwnerOnly(mode)) || SocketAccess.IsRpcOpenToAll(options),
         };
         EventFeeds feeds = new(past, node, agent.Members);
         RunTotals runs = new();
@@ -68,37 +67,25 @@ internal sealed class HttpServer(
 
     /// <summary>Checks the settings without opening the port.</summary>
     /// <exception cref="SerfException">With the text of <see cref="Open"/>.</exception>
-    public static void Check(AgentOptions options, ILog log)
+    public static void Check(AgentOptions options)
     {
         string address = options.Get(Settings.HttpAddress);
         _ = SocketAccess.ModeOf(options, Settings.HttpMode);
         if (address.Length > 0)
         {
             ClientListener.Check(address);
-            if ((OpenPort.WarningOf(options, address, RightsOf(options)) ?? LocalWarningOf(options)) is { } warning)
-            {
-                log.Write(LogLevel.Warn, warning);
-            }
         }
     }
 
     internal override IClientSession NewSession(ClientConnection connection, Instant now) =>
-        new HttpSession(site, connection, now) { IsBrief = ConnectionCount >= site.Room.LastingCountMax };
+        new HttpSession(site, connection, now)
+        {
+            Caller = site.Gate.CallerOf(connection.IsLocal),
+            IsBrief = ConnectionCount >= site.Room.LastingCountMax,
+        };
 
     protected override void Accepted(ClientConnection connection)
     {
         // Most clients make only one request. A line for each would fill the log.
     }
-
-    // A loopback port without a token is usual, unless it gives away the keys or defeats the RPC socket.
-    private static string? LocalWarningOf(AgentOptions options) =>
-        !options.Config.Has(Settings.RpcAuth) && !UnixEndPoint.HasScheme(options.Get(Settings.HttpAddress))
-        && (options.Get(Settings.HttpControl) || UnixEndPoint.HasScheme(options.Get(Settings.RpcAddress)))
-            ? $"Every user on this machine can {RightsOf(options)}: set a token (rpc_auth) or use a Unix socket for "
-                + "http_addr"
-            : null;
-
-    private static string RightsOf(AgentOptions options) => options.Get(Settings.HttpControl)
-        ? "control this agent and read the gossip keys over HTTP"
-        : "read the cluster and send events over HTTP";
 }

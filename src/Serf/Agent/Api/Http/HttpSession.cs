@@ -78,6 +78,9 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
     /// <inheritdoc cref="IRpcOutput.ClientText"/>
     public string ClientText => output.ClientText;
 
+    /// <inheritdoc cref="HttpGate.CallerOf" path="/summary"/>
+    public HttpCaller Caller { get; init; }
+
     /// <summary>The client wants the head of the answer only.</summary>
     public bool IsHead { get; private set; }
 
@@ -372,7 +375,7 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
         IsHead = head.Method.SequenceEqual("HEAD"u8);
         _isOld = head.IsOld;
         _keepsOpen = head.KeepsOpen && !IsBrief;
-        if (site.Check(head, output.ClientText, now) is { } error)
+        if (site.Check(this, head, now) is { } error)
         {
             // The rest of a body would be read as the next request.
             _keepsOpen &= head.BodySize == 0 && !head.IsChunked;

@@ -86,16 +86,19 @@ public sealed class OutputFollowerTests : IReportingStore, IOutputStore
         Assert.Equal("<Silent>.", _sink.Shown);
     }
 
-    [Fact]
-    public void A_newer_event_that_replaces_the_first_has_its_own_output()
+    [Theory]
+    [InlineData(true, "<Waiting>new\n<Ended>.")]
+    [InlineData(false, "<Waiting><Ended>.")]
+    public void A_newer_event_that_replaces_the_first_has_its_own_output(bool isFollowed, string shown)
     {
+        Sink sink = new() { FollowsReplacement = isFollowed };
         _output.Text = "";
-        Watch(_sink);
+        Watch(sink);
         _world.Run(1);
         _report = Ended("", "new\n") with { ReplacedBy = new EventId(2, 2) };
         _world.Run(2);
 
-        Assert.Equal("<Waiting>new\n<Ended>.", _sink.Shown);
+        Assert.Equal(shown, sink.Shown);
     }
 
     [Fact]
@@ -133,6 +136,8 @@ public sealed class OutputFollowerTests : IReportingStore, IOutputStore
         public string Shown { get; private set; } = "";
 
         public bool IsReadOnly { get; init; }
+
+        public bool FollowsReplacement { get; init; } = true;
 
         public bool WantsOutput => true;
 

@@ -16,6 +16,7 @@ namespace Serf.Tests.Agent.Api.Http;
 public sealed class HttpCallTests
 {
     private const string Id = "5-0000000000000006";
+    private const string OwnToken = $"Authorization: Bearer {HttpFixture.OwnToken}\n";
     private const string Key = "AAAAAAAAAAAAAAAAAAAAAA==";
 
     /// <summary>Request, body, the call of the agent, and whether it needs http_control.</summary>
@@ -72,7 +73,7 @@ public sealed class HttpCallTests
     public void A_call_with_a_mistake_does_nothing(string path, string body)
     {
         HttpFixture bed = new(allowsControl: true);
-        string answer = bed.Send($"POST {path} HTTP/1.1\nHost: web1\nContent-Length: {body.Length}\n\n{body}");
+        string answer = bed.Send($"POST {path} HTTP/1.1\nHost: web1\n{OwnToken}Content-Length: {body.Length}\n\n{body}");
         Assert.StartsWith("HTTP/1.1 400 ", answer, StringComparison.Ordinal);
         Assert.Empty(bed.Agent.Calls);
     }
@@ -88,8 +89,8 @@ public sealed class HttpCallTests
         Assert.Equal(404, bed.Get("/v1/handlers/skip?command=a", method: "POST").Status);
         bed.Agent.Refusal = "no";
         Assert.Equal(
-            (409, "{\"steps\":[\"All have the new key\"],\"error\":\"no\"}\n"), bed.Get("/v1/keys/rotate", method: "POST"));
-        Assert.Equal((409, "{\"nodes\":0,\"keys\":{},\"messages\":{},\"error\":\"no\"}\n"), bed.Get("/v1/keys"));
+            (409, "{\"steps\":[\"All have the new key\"],\"error\":\"no\"}\n"), bed.Get("/v1/keys/rotate", OwnToken, "POST"));
+        Assert.Equal((409, "{\"nodes\":0,\"keys\":{},\"messages\":{},\"error\":\"no\"}\n"), bed.Get("/v1/keys", OwnToken));
     }
 
     [Fact]

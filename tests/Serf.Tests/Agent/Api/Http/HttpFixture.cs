@@ -22,8 +22,13 @@ internal sealed class HttpFixture
     /// <summary>The read-only token, if the agent has a token.</summary>
     public const string ReadToken = "look";
 
-    public HttpFixture(string token = "", bool isFile = false, bool allowsControl = false)
-        : this((null, new RecentEvents()), token, isFile, allowsControl)
+    /// <summary>The port's own token, if the agent has no other.</summary>
+    public const string OwnToken = "own";
+
+    /// <param name="token">The setting <c>rpc_auth</c>.</param>
+    public HttpFixture(
+        string token = "", bool isFile = false, bool allowsControl = false, bool isLocal = true, bool isRpcOpen = true)
+        : this((null, new RecentEvents()), token, isFile, allowsControl, isLocal, isRpcOpen)
     {
     }
 
@@ -38,7 +43,9 @@ internal sealed class HttpFixture
     {
     }
 
-    private HttpFixture((EventFeeds? Feeds, IPastEvents Past) events, string token, bool isFile, bool allowsControl)
+    private HttpFixture(
+        (EventFeeds? Feeds, IPastEvents Past) events, string token, bool isFile, bool allowsControl,
+        bool isLocal = true, bool isRpcOpen = true)
     {
         ByteString node = ByteString.FromText("web1");
         Agent.AuthKey = ByteString.FromText(token);
@@ -46,13 +53,15 @@ internal sealed class HttpFixture
         Feeds = events.Feeds ?? new EventFeeds(Past, node, Agent.Members);
         Feeds.Begin();
         MetricsPage metrics = new(Agent, node, Metrics, Runs);
-        HttpGate gate = new(Agent.AuthKey, ["web1", "cluster.example"], isFile)
+        HttpGate gate = new(ByteString.FromText(token.Length > 0 ? token : OwnToken), ["web1", "cluster.example"], isFile)
         {
             AllowsControl = allowsControl,
-            ReadToken = ByteString.FromText(ReadToken),
+            ReadToken = token.Length > 0 ? ByteString.FromText(ReadToken) : default,
+            IsLocked = token.Length > 0,
+            IsRpcOpen = () => isRpcOpen,
         };
         Site = new HttpRouter(Agent, gate, new TokenGuard(), Feeds, metrics, new SystemEntropy());
-        Session = new HttpSession(Site, Output, Now);
+        Session = new HttpSession(Site, Output, Now) { Caller = gate.CallerOf(isLocal) };
     }
 
     public FakeAgent Agent { get; } = new();

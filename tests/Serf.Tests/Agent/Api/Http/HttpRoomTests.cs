@@ -69,7 +69,7 @@ public sealed class HttpRoomTests
     [Fact]
     public void A_connection_of_a_crowded_port_ends_after_its_answer()
     {
-        Client client = new(new HttpSession(_bed.Site, _bed.Output, _bed.Now) { IsBrief = true }, _bed.Output);
+        Client client = new(new HttpSession(_bed.Site, _bed.Output, _bed.Now) { IsBrief = true, Caller = _bed.Session.Caller }, _bed.Output);
 
         client.Session.Receive("GET /healthz HTTP/1.1\r\nHost: web1\r\n\r\n"u8, _bed.Now);
 
@@ -80,7 +80,7 @@ public sealed class HttpRoomTests
     private List<Client> Open(string request, int count) => [.. Enumerable.Range(0, count).Select(_ =>
     {
         FakeOutput output = new();
-        HttpSession session = new(_bed.Site, output, _bed.Now);
+        HttpSession session = new(_bed.Site, output, _bed.Now) { Caller = _bed.Session.Caller };
         session.Receive(Encoding.ASCII.GetBytes(request), _bed.Now);
         return new Client(session, output);
     })];

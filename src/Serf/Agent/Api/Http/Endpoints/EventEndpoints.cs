@@ -17,7 +17,7 @@ using Serf.Wire.Messages;
 namespace Serf.Agent.Api.Http.Endpoints;
 
 /// <summary>Events and queries over HTTP (<c>docs/http.md</c>).</summary>
-internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpGate gate)
+internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpGate gate, OpenEvents open)
 {
     /// <summary>The events that stay in memory for each of these names.</summary>
     public const int EventsPerNameMax = 10;
@@ -90,6 +90,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         RunFeed feed = new(request.Session, agent, feeds, wait, counts)
         {
             IsRetry = isRetry, Signature = signature, IsReadOnly = request.IsReadOnly, Tail = tail,
+            Access = request.Results,
         };
         request.Session.Hold(feed);
         feeds.Past.FindPosition(id, position =>
@@ -139,6 +140,11 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         EventTarget? target = error is null ? TargetOf(nodes, tags, delay) : null;
         ByteString name = signature?.AddTo(request.Name) ?? request.Name;
         error ??= EventKinds.RefusalOf(target?.AddTo(name) ?? name);
+        if (error is null && open.CheckSending(request, tags, signature) is { } closed)
+        {
+            // A token would not help with an event that all nodes refuse.
+            return RefusalByAll(name, target) ?? closed;
+        }
 
         // Checked before the event is sent, because a client resends the event after an error.
         if (error is null && wait > TimeSpan.Zero && agent.NotReadyReason is { } notReadyReason)
@@ -163,6 +169,42 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             IsAwaited = wait > TimeSpan.Zero,
             Trace = request.Trace,
         };
+        Publish(request, order, wait, counts, tail);
+        return null;
+    }
+
+    public HttpError? SendQuery(HttpRequest request)
+    {
+        HttpParameters parameters = request.Parameters;
+        bool wantsAcks = false;
+        TimeSpan timeout = TimeSpan.Zero;
+        List<ByteString> nodes = parameters.TakeAll("node");
+        HttpError? unreadable = TakeSignature(parameters, out Signature? signature);
+        HttpError? error = parameters.Take("tag", out Tags tags)
+            ?? unreadable
+            ?? parameters.Take("ack", ref wantsAcks)
+            ?? parameters.Take("timeout", ref timeout)
+            ?? parameters.Rest()
+            ?? open.CheckSending(request, tags, signature);
+        List<MemberInfo> members = nodes.Count == 0 ? [] : [.. agent.Members()];
+        foreach (ByteString node in nodes)
+        {
+            error ??= members.Exists(member => member.Name == node) ? null : MemberEndpoints.Unknown(400, node);
+        }
+
+        return error ?? QueryFeed.Begin(request.Session, agent, new QueryParameters
+        {
+            Name = signature?.AddTo(request.Name) ?? request.Name,
+            Payload = request.Body,
+            FilterNodes = nodes,
+            FilterTags = tags,
+            RequestAck = wantsAcks,
+            Timeout = timeout,
+        });
+    }
+
+    private void Publish(HttpRequest request, EventRequest order, TimeSpan wait, Expectation? counts, long? tail)
+    {
         IdempotencyKey key = new(request);
         key.Publish(agent, order, (receipt, rejected) =>
         {
@@ -178,39 +220,12 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             }
             else if (!request.IsGone)
             {
-                new RunFeed(request.Session, agent, feeds, wait, counts) { IsNew = true, Tail = tail }
-                    .Start(receipt, sent);
+                RunFeed feed = new(request.Session, agent, feeds, wait, counts)
+                {
+                    IsNew = true, Tail = tail, Access = request.Results,
+                };
+                feed.Start(receipt, sent);
             }
-        });
-        return null;
-    }
-
-    public HttpError? SendQuery(HttpRequest request)
-    {
-        HttpParameters parameters = request.Parameters;
-        bool wantsAcks = false;
-        TimeSpan timeout = TimeSpan.Zero;
-        List<ByteString> nodes = parameters.TakeAll("node");
-        HttpError? unreadable = TakeSignature(parameters, out Signature? signature);
-        HttpError? error = parameters.Take("tag", out Tags tags)
-            ?? unreadable
-            ?? parameters.Take("ack", ref wantsAcks)
-            ?? parameters.Take("timeout", ref timeout)
-            ?? parameters.Rest();
-        List<MemberInfo> members = nodes.Count == 0 ? [] : [.. agent.Members()];
-        foreach (ByteString node in nodes)
-        {
-            error ??= members.Exists(member => member.Name == node) ? null : MemberEndpoints.Unknown(400, node);
-        }
-
-        return error ?? QueryFeed.Begin(request.Session, agent, new QueryParameters
-        {
-            Name = signature?.AddTo(request.Name) ?? request.Name,
-            Payload = request.Body,
-            FilterNodes = nodes,
-            FilterTags = tags,
-            RequestAck = wantsAcks,
-            Timeout = timeout,
         });
     }
 

@@ -10,7 +10,7 @@ using Serf.Rpc.Server;
 namespace Serf.Agent.Api.Http.Endpoints;
 
 /// <summary>Work queues and their jobs over HTTP (<c>docs/http.md#work-queues</c>).</summary>
-internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
+internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEvents open)
 {
     private const int UsualJobCount = 100;
 
@@ -74,10 +74,10 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
         };
     }
 
-    // To drop work that may still succeed takes the same right as to skip the events of a handler.
     public HttpError? Cancel(HttpRequest request) => request.Parameters.Rest()
-        ?? (Queues(request).FindJob($"{request.Name}", out JobInfo? job, out _) is null
-            && job is { Phase: not JobPhase.Failed } ? gate.CheckControl("a job that has not failed") : null)
+        ?? (Queues(request).FindJob($"{request.Name}", out JobInfo? job, out _) is null && NeedsControl(job)
+            ? gate.CheckControl("a job that has not failed")
+            : null)
         ?? Change(request, (queues, done) => queues.Cancel($"{request.Name}", done));
 
     public HttpError? Create(HttpRequest request) =>
@@ -120,6 +120,11 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
         RefusalKind.NotJoined => new(503, refusal.Text),
         _ => new(409, refusal.Text),
     };
+
+    // To drop work that may still succeed takes the same right as to skip the events of a handler. But a job that any
+    // local user may send, any local user may call off.
+    private bool NeedsControl(JobInfo? job) =>
+        job is { Phase: not JobPhase.Failed } && (gate.IsLocked || !open.Includes(job.Event));
 
     private QueueOperations Queues(HttpRequest request) => new(agent, "over HTTP by " + request.Session.ClientText);
 

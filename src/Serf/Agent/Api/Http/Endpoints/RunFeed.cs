@@ -55,6 +55,8 @@ internal sealed class RunFeed(
 
     bool IOutputSink.WantsOutput => _backlog is not null;
 
+    bool IOutputSink.FollowsReplacement => Access == ResultAccess.All;
+
     bool IOutputSink.HasRoomForOutput => _backlog!.IsEmpty && session.HasRoom;
 
     long IOutputSink.TailSize => Tail!.Value;
@@ -65,8 +67,12 @@ internal sealed class RunFeed(
     /// <summary>The client has the read-only token.</summary>
     public bool IsReadOnly { get; init; }
 
+    public ResultAccess Access { get; init; }
+
     /// <summary>The signature of the retry; null for none.</summary>
     public Signature? Signature { get; init; }
+
+    private bool HasOutput => !session.IsHead && Access != ResultAccess.Verdict;
 
     /// <summary>Follows the event that the request has sent, or has repeated.</summary>
     public void Start(EventReceipt receipt, string first)
@@ -95,7 +101,7 @@ internal sealed class RunFeed(
 
         // The first report comes after this call.
         TimeSpan limit = follows ? wait : FollowRunsRequest.PollTimeout;
-        string? rejection = Watch(id, request, limit, hasOutput: Tail is not null && !session.IsHead);
+        string? rejection = Watch(id, request, limit, hasOutput: Tail is not null && HasOutput);
         if (rejection is not null && IsNew && Tail is not null)
         {
             // After an error the client would send the event again.
@@ -125,7 +131,7 @@ internal sealed class RunFeed(
             Begin();
         }
 
-        _outcome.Add(node.ToString(), report);
+        _outcome.Add(node.ToString(), Permitted(report));
         SendReport(node.ToString());
     }
 
@@ -196,6 +202,21 @@ internal sealed class RunFeed(
         agent.AbandonRecords(this);
     }
 
+    // The report on a replaced event has the runs of the newer one, which may be from another sender.
+    private EventReport Permitted(EventReport report)
+    {
+        if (Access == ResultAccess.All || (Access == ResultAccess.OwnEvent && report.ReplacedBy is null))
+        {
+            return report;
+        }
+
+        return report with
+        {
+            Results = [.. report.Results.Select(
+                static run => run with { Output = [], Failure = run.IsSuccess ? "" : "failed" })],
+        };
+    }
+
     /// <returns>Null, or the reason why the event is not watched.</returns>
     private string? Watch(EventId id, FollowRunsRequest request, TimeSpan limit, bool hasOutput)
     {
@@ -258,7 +279,8 @@ internal sealed class RunFeed(
         bool isFailure = report.State is RunState.NoHandler or RunState.Down or RunState.Silent or RunState.NotRun
             || report is { State: RunState.Ended, IsSuccess: false };
         OutcomeVerdict verdict = report.State == RunState.NoHandler ? OutcomeVerdict.NoHandler : OutcomeVerdict.TooFew;
-        return RunJson.Line(node, _outcome, expectation is null && isFailure ? Kept(verdict) : null);
+        string? kept = expectation is null && isFailure ? Kept(verdict) : null;
+        return RunJson.Line(node, _outcome, kept, namesOthers: Access == ResultAccess.All);
     }
 
     private string? Kept(OutcomeVerdict verdict)

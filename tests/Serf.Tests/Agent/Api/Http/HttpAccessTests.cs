@@ -1,0 +1,197 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Cluster.Results;
+using Serf.Cluster.Results.Output;
+using Serf.Cluster.Signing;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
+using Serf.Wire.Messages;
+using Xunit;
+
+namespace Serf.Tests.Agent.Api.Http;
+
+/// <summary>Who may do what on the HTTP port (<c>docs/http.md#access</c>).</summary>
+public sealed class HttpAccessTests
+{
+    private const string Open = "mail";
+    private const string Token = $"Authorization: Bearer {HttpFixture.OwnToken}\n";
+
+    // The first caller that may use a route. A route that is not listed is for RpcUser.
+    private static readonly Dictionary<string, Caller> _table = new()
+    {
+        ["GET /"] = Caller.WithoutRpcAuth,
+        ["GET /healthz"] = Caller.WithoutRpcAuth,
+        ["GET /readyz"] = Caller.WithoutRpcAuth,
+        ["GET /metrics"] = Caller.OtherHost,
+        ["GET /v1/targets"] = Caller.OtherHost,
+        ["GET /v1/members"] = Caller.LocalUser,
+        ["GET /v1/members/*"] = Caller.LocalUser,
+        ["POST /v1/event/*"] = Caller.LocalUser,
+        ["POST /v1/query/*"] = Caller.LocalUser,
+        ["GET /v1/events/*"] = Caller.LocalUser,
+        ["GET /v1/jobs/*"] = Caller.LocalUser,
+        ["POST /v1/jobs/*/cancel"] = Caller.LocalUser,
+        ["GET /v1/keys"] = Caller.OtherHostWithToken,
+        ["POST /v1/keys/rotate"] = Caller.OtherHostWithToken,
+        ["POST /v1/keys/install"] = Caller.OtherHostWithToken,
+        ["POST /v1/keys/use"] = Caller.OtherHostWithToken,
+        ["POST /v1/keys/remove"] = Caller.OtherHostWithToken,
+    };
+
+    private static readonly ByteString _node = ByteString.FromText("web1");
+
+    private enum Caller
+    {
+        /// <summary>A local user of an agent with <c>rpc_auth</c>, who lacks that token.</summary>
+        WithoutRpcAuth,
+        OtherHost,
+        LocalUser,
+        RpcUser,
+        OtherHostWithToken,
+    }
+
+    public static TheoryData<string> Routes => [.. new HttpFixture().Site.Routes.Select(route => route.Line)];
+
+    [Theory]
+    [MemberData(nameof(Routes))]
+    public void Each_route_is_open_to_the_callers_of_the_table(string line)
+    {
+        foreach (Caller caller in Enum.GetValues<Caller>())
+        {
+            HttpFixture bed = NewBed(caller, allowsControl: true);
+            string id = AddJob(bed, Open).ToString();
+            bool hasId = line.Contains("/events/", StringComparison.Ordinal) || line.Contains("/jobs/", StringComparison.Ordinal);
+
+            int status = Ask(bed, line.Replace("*", hasId ? id : Open, StringComparison.Ordinal), caller);
+
+            bool isAllowed = caller >= _table.GetValueOrDefault(line, Caller.RpcUser);
+            Assert.True(isAllowed ? status is not (401 or 403) : status == 401, $"{caller} gets {status}");
+            Assert.True(isAllowed || bed.Agent.Calls.Count == 0, $"{caller} has reached the agent");
+        }
+    }
+
+    [Fact]
+    public void The_table_has_no_route_that_is_gone() =>
+        Assert.Empty(_table.Keys.Except(new HttpFixture().Site.Routes.Select(route => route.Line)));
+
+    [Theory]
+    [InlineData("POST /v1/event/unlock")]
+    [InlineData("POST /v1/query/unlock")]
+    [InlineData($"POST /v1/event/{Open}?signature=SIGNATURE")]
+    [InlineData($"POST /v1/event/{Open}?tag=%00keep=1")]
+    [InlineData($"POST /v1/event/{Open}%00")]
+    public void A_local_user_sends_only_plain_events_of_open_names(string line)
+    {
+        line = line.Replace("SIGNATURE", new string('0', 2 * Signature.Size), StringComparison.Ordinal);
+        HttpFixture bed = NewBed(Caller.LocalUser);
+
+        Assert.Equal(401, Ask(bed, line, Caller.LocalUser));
+        Assert.Empty(bed.Agent.Calls);
+        Assert.Equal(200, Ask(bed, line, Caller.OtherHostWithToken));
+    }
+
+    [Theory]
+    [InlineData("GET /v1/events/ID")]
+    [InlineData("GET /v1/jobs/ID")]
+    [InlineData("POST /v1/jobs/ID/cancel")]
+    public void The_ID_of_a_command_or_of_a_name_that_needs_a_signature_opens_nothing(string line)
+    {
+        HttpFixture bed = NewBed(Caller.LocalUser, allowsControl: true);
+        ByteString name = ByteString.FromText(Open);
+        UserEvent command = new(2, new EventTarget([], Tags.Empty).With(new RemoteCommand(60)).AddTo(name), [1], false);
+        UserEvent signed = new(3, Signature.Read(new byte[Signature.Size])!.AddTo(name), [1], false);
+        bed.Deliver(command);
+        bed.Deliver(signed);
+
+        foreach (EventId id in (EventId[])[AddJob(bed, "unlock"), command.Id, signed.Id])
+        {
+            Assert.Equal(401, Ask(bed, line.Replace("ID", id.ToString(), StringComparison.Ordinal), Caller.LocalUser));
+        }
+
+        Assert.Empty(bed.Agent.Calls);
+    }
+
+    [Fact]
+    public void The_members_are_not_asked_about_an_ID_that_this_node_does_not_know()
+    {
+        HttpFixture bed = NewBed(Caller.LocalUser);
+
+        Assert.Equal(404, bed.Get("/v1/events/5-0000000000000006").Status);
+        Assert.Empty(bed.Agent.Calls);
+    }
+
+    [Fact]
+    public void A_waiting_job_is_cancelled_without_control_only_if_local_users_may_send_it()
+    {
+        HttpFixture bed = NewBed(Caller.LocalUser);
+        HttpFixture locked = NewBed(Caller.WithoutRpcAuth);
+
+        Assert.Equal(200, bed.Get($"/v1/jobs/{AddJob(bed, Open)}/cancel", method: "POST").Status);
+        Assert.Equal(403, bed.Get($"/v1/jobs/{AddJob(bed, "unlock")}/cancel", Token, "POST").Status);
+        Assert.Equal(403, locked.Get($"/v1/jobs/{AddJob(locked, Open)}/cancel", "Authorization: Bearer secret\n", "POST").Status);
+    }
+
+    [Theory]
+    [InlineData("", false)]
+    [InlineData(Token, true)]
+    public void A_replaced_event_shows_the_newer_one_only_with_the_token(string token, bool isShown)
+    {
+        HttpFixture bed = NewBed(Caller.LocalUser);
+        HandlerResult run = new("./work", 1, "error for bob", default, 0, "dear bob"u8.ToArray(), IsOver: true);
+        EventId newer = new(9, 9);
+
+        bed.Send($"GET /v1/events/{AddJob(bed, Open)}?output=true HTTP/1.0\n{token}\n");
+        IOutputSink sink = (IOutputSink)bed.Agent.LastRuns!;
+        sink.Reported(_node, new(RunState.Ended, [run]) { ReplacedBy = newer, OutOfOrderWith = newer });
+        sink.Ended();
+        bed.Session.SendLate(bed.Now);
+
+        string answer = bed.Take();
+        Assert.Contains("\"success\":false", answer, StringComparison.Ordinal);
+        Assert.Equal(isShown, sink.FollowsReplacement);
+        Assert.Equal(isShown, answer.Contains("bob", StringComparison.Ordinal));
+        Assert.Equal(isShown, answer.Contains(newer.ToString(), StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void An_outdated_token_closes_nothing_and_a_missing_one_names_the_command()
+    {
+        HttpFixture bed = NewBed(Caller.LocalUser);
+        const string Wrong = "Authorization: Bearer old\n";
+
+        Assert.Equal(200, bed.Get("/metrics", Wrong).Status);
+        Assert.Equal(200, bed.Get("/v1/members", Wrong).Status);
+        Assert.Equal((401, "{\"error\":\"the token is wrong\"}\n"), bed.Get("/v1/history", Wrong));
+        Assert.Contains("serf dashboard", bed.Get("/v1/history").Body, StringComparison.Ordinal);
+    }
+
+    private static HttpFixture NewBed(Caller caller, bool allowsControl = false)
+    {
+        HttpFixture bed = new(
+            caller == Caller.WithoutRpcAuth ? "secret" : "",
+            allowsControl: allowsControl,
+            isLocal: caller is not (Caller.OtherHost or Caller.OtherHostWithToken),
+            isRpcOpen: caller != Caller.LocalUser);
+        bed.Agent.OpenName = Open;
+        bed.Put("web1");
+        return bed;
+    }
+
+    private static EventId AddJob(HttpFixture bed, string name)
+    {
+        UserEvent job = new(1, ByteString.FromText(name), null, coalesce: false);
+        bed.Deliver(job);
+        bed.Agent.Queues.Open.Add(new(job.Id, job, 5, JobPhase.Waiting, "", JobState.New));
+        return job.Id;
+    }
+
+    /// <returns>The status; 0 if the answer waits for the cluster.</returns>
+    private static int Ask(HttpFixture bed, string line, Caller caller)
+    {
+        string answer = bed.Send($"{line} HTTP/1.1\nHost: web1\n{(caller == Caller.OtherHostWithToken ? Token : "")}\n");
+        return answer.Length == 0 ? 0 : int.Parse(answer.AsSpan(9, 3));
+    }
+}
