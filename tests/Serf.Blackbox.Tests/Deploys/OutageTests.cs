@@ -58,22 +58,19 @@ public sealed class OutageTests : DeployCluster
 
     [Theory]
     [InlineData("echo 1 >port", "cat port")]
-    [InlineData("mkdir app; touch app/port", "test -e app/port")]
-    [InlineData("touch app.pid", "ls | grep pid")]
-    [InlineData("echo new >settings", "grep new settings")]
-    [InlineData("rm settings", "test ! -e settings")]
-    public void A_check_that_needs_what_its_command_has_left_does_not_stop_the_rollback(string command, string check)
+    [InlineData("echo exit 0 >check; chmod +x check", "./check")]
+    public void A_check_that_needs_what_its_command_has_left_takes_no_further_server(string command, string check)
     {
-        CliResult undone = FailOnSecondOfThree(command, $"{check} && test ! -e {PathOf("sick-$SERF_SELF_NAME")}", "sick-web3");
+        CliResult stopped = FailOnSecondOfThree(command, $"{check} && test ! -e {PathOf("sick-$SERF_SELF_NAME")}", "sick-web3");
 
-        AssertEnds(1, "(?s)web1: the check has not run .*needs files that were removed.*Kept app v1", undone);
-        Assert.DoesNotContain("looks like an outage", undone.Error, StringComparison.Ordinal);
+        AssertEnds(1, "(?s)fails on web1 too, which is in service: .*To finish the rollback", stopped);
+        Assert.DoesNotContain("Kept app v1", stopped.Error, StringComparison.Ordinal);
     }
 
     [Fact]
     public void A_check_that_needs_only_the_sent_files_shows_an_outage_whatever_its_command_has_unpacked()
     {
-        string check = $"grep old settings && test ! -e {PathOf("outage")}";
+        string check = $"ls && grep old settings && test ! -e {PathOf("outage")}";
 
         CliResult stopped = FailOnSecondOfThree("mkdir app; touch app/port", check, "outage");
 

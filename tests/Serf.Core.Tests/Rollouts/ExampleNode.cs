@@ -203,6 +203,11 @@ internal sealed class ExampleNode(string name)
             return Ended(RunOutcome.LimitText(30_000));
         }
 
+        if (Traits.Has("refuses-check"))
+        {
+            return Ended(FailureText.Refusal("the key is not in run_signers"));
+        }
+
         if (Traits.Has("lacks-check"))
         {
             return Ended(FailureText.Exit(127));

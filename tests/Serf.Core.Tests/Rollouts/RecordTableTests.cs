@@ -33,23 +33,16 @@ public sealed class RecordTableTests
         Assert.Equal(Body, table.Encode());
     }
 
-    [Theory]
-    [InlineData(0)]
-    [InlineData(1)]
-    [InlineData(200)]
-    public void The_changed_names_of_a_success_are_stored_and_unknown_in_an_earlier_file(int count)
+    [Fact]
+    public void The_names_that_release_1_24_has_stored_with_a_success_are_no_output()
     {
-        string[] names = [.. Enumerable.Range(0, count).Select(static index => $"file {index}")];
         RecordTable table = RecordTable.Decode(Body);
-        Assert.Null(table.Find(Text("notify"))!.Run.ChangedNames);
-        table.Find(Text("notify"))!.Run.ChangedNames = names;
+        table.Find(Text("notify"))!.Run.Output = "//app/port/"u8.ToArray();
 
-        RecordedRun stored = RecordTable.Decode(table.Encode()).Find(Text("notify"))!.Run;
+        RunRecord stored = RecordTable.Decode(table.Encode()).Find(Text("notify"))!.Run.ToRecord();
 
-        Assert.Equal(names, stored.ChangedNames);
-        Assert.Empty(stored.ToRecord().Output);
-        byte[] bytes = ChangedNames.Encode(names);
-        Assert.All(Enumerable.Range(1, bytes.Length), cut => Assert.Null(ChangedNames.Decode(bytes[cut..])));
+        Assert.Equal(RecordState.Ok, stored.State);
+        Assert.Empty(stored.Output);
     }
 
     [Fact]

@@ -111,11 +111,6 @@ internal sealed class CommandRunner(
 
     public override void Complete(CommandRun script, HandlerInvocation invocation, RunOutcome outcome)
     {
-        if (script.CheckDirectory is { HasMissedFiles: true })
-        {
-            outcome = RunOutcome.Refused("the check needs files that were removed with the directory of the deploy");
-        }
-
         Log(script, outcome.IsSuccess ? LogLevel.Info : LogLevel.Warn, outcome.Failure ?? "ok");
         Records.End(script.Event, outcome, isOver: true, isLast: true);
         Observer.CommandEnded(invocation, script.Command, outcome);
@@ -261,14 +256,9 @@ internal sealed class CommandRunner(
                 directory.Enter(invocation with { Options = options, IsCheck = true, CheckedVersion = version });
             run.RunningInvocation = check;
 
-            // Without its files it might fail, and that would look like an outage.
-            if ((error ?? directory.FileError) is { } cause)
+            if (error is not null)
             {
-                Complete(run, check, RunOutcome.Refused(cause));
-            }
-            else if (Records.ChangedNamesOf(version.Name) is not { } names || !directory.TryWatch(names))
-            {
-                Complete(run, check, RunOutcome.Refused("the check may need files that were removed after the deploy"));
+                Complete(run, check, RunOutcome.Refused(error));
             }
             else if (!TryCompleteWithoutRun(run, check))
             {

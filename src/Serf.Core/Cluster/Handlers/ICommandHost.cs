@@ -29,17 +29,6 @@ internal interface ICommandHost
     /// <summary>False if a command or its check has moved or removed its directory.</summary>
     bool HasDirectory(string path) => true;
 
-    /// <summary>The entries of a directory that were added, changed or removed since it was made.</summary>
-    /// <returns>Null if that is not known.</returns>
-    string[]? FindChanges(string path) => [];
-
-    /// <summary>Puts placeholders with these names into a directory.</summary>
-    /// <returns>False if their use would go unnoticed.</returns>
-    bool TryWatchNames(string path, string[] names) => false;
-
-    /// <summary>Whether a program has used one of those placeholders, or has listed the directory.</summary>
-    bool HasUsedNames(string path, string[] names) => true;
-
     /// <summary>Code may have changed. Each persistent handler gets a new process after its current run.</summary>
     void ReplaceWorkers()
     {

@@ -29,9 +29,6 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
 
     private readonly DiskWorker _disk = new("commands");
 
-    // For each directory, the entries that it had when it was made.
-    private readonly Dictionary<string, Dictionary<string, FileStat>> _copies = [];
-
     /// <summary>
     /// Ends the commands that an earlier agent has left running, in case its <see cref="CommandGuard"/> has not, and
     /// removes their directories. Before the handler thread starts.
@@ -96,7 +93,6 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
 
         if (error != 0 || files.Count == 0)
         {
-            _copies[directory] = [];
             onCompleted(directory, error == 0 ? null : $"cannot make the working directory: {Errno.Text(error)}");
             return;
         }
@@ -106,40 +102,8 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
         {
             string? failure = null;
             files.ForEach(file => failure ??= Copy(file, $"{directory}/{Path.GetFileName(file.Path)}"));
-            Dictionary<string, FileStat> copies = [];
-            foreach (string name in files.ConvertAll(static file => Path.GetFileName(file.Path)))
-            {
-                copies[name] = StatOf(directory, name);
-            }
-
-            post(() =>
-            {
-                _copies[directory] = copies;
-                onCompleted(directory, failure);
-            });
+            post(() => onCompleted(directory, failure));
         });
-    }
-
-    /// <inheritdoc cref="Cluster.Handlers.ICommandHost.FindChanges"/>
-    public string[]? FindChanges(string directory)
-    {
-        List<string> names = [];
-        if (!_copies.TryGetValue(directory, out Dictionary<string, FileStat>? copies)
-            || Libc.ListDirectory(directory, names) != 0)
-        {
-            return null;
-        }
-
-        names.RemoveAll(copies.ContainsKey);
-        foreach ((string name, FileStat copy) in copies)
-        {
-            if (StatOf(directory, name) != copy)
-            {
-                names.Add(name);
-            }
-        }
-
-        return [.. names];
     }
 
     /// <summary>Without the record, a later agent cannot end the command.</summary>
@@ -163,16 +127,12 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
 
     public void Remove(string directory)
     {
-        _copies.Remove(directory);
         RemoveRecords(directory);
         if (Libc.RemoveDirectory(directory) is not (0 or Libc.ErrorNotFound))
         {
             _disk.Run(() => DirectoryTree.Remove(directory));
         }
     }
-
-    private static FileStat StatOf(string directory, string name) =>
-        Libc.TryStat($"{directory}/{name}", followsLinks: false, out FileStat stat) ? stat : default;
 
     private static string ReadRecord(string path)
     {

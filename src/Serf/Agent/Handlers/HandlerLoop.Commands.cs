@@ -104,12 +104,6 @@ internal sealed partial class HandlerLoop : ICommandHost
 
     bool ICommandHost.HasDirectory(string path) => Libc.TryStat(path, out _);
 
-    string[]? ICommandHost.FindChanges(string path) => Directories!.FindChanges(path);
-
-    bool ICommandHost.TryWatchNames(string path, string[] names) => Placeholders.TryPlace(path, names);
-
-    bool ICommandHost.HasUsedNames(string path, string[] names) => Placeholders.WereUsed(path, names);
-
     void ICommandHost.SyncDisks(Action onSynced)
     {
         _sync ??= new DiskWorker("sync");

@@ -18,15 +18,6 @@ internal sealed class CheckDirectory(
     // The command in whose directory the next try runs; null if the check has its own.
     private HandlerInvocation? _command;
 
-    // The names of the placeholders in its own directory.
-    private string[] _watched = [];
-
-    /// <summary>The check has looked for something that this directory lacks, so its result means nothing.</summary>
-    public bool HasMissedFiles => _watched.Length > 0 && processes.HasUsedNames(_path!, _watched);
-
-    /// <summary>Null, or why the directory lacks the files of the deploy.</summary>
-    public string? FileError { get; private set; }
-
     public HandlerInvocation Enter(HandlerInvocation check) =>
         check with { Directory = _command?.Directory ?? _path, FilePath = _command?.FilePath ?? _filePath };
 
@@ -57,44 +48,12 @@ internal sealed class CheckDirectory(
         }
     }
 
-    /// <summary>Call this when the check has passed.</summary>
-    /// <returns>See <see cref="RecordedRun.ChangedNames"/>.</returns>
-    public string[]? FindChanges()
-    {
-        if (FileError is not null || (_command?.Directory ?? _path) is not { } path)
-        {
-            return null;
-        }
-
-        return processes.FindChanges(path) is { } names && ChangedNames.Fit(names) ? names : null;
-    }
-
-    /// <summary>Sets up <see cref="HasMissedFiles"/>. Call this after <see cref="Prepare"/>.</summary>
-    /// <param name="names">See <see cref="RecordedRun.ChangedNames"/>.</param>
-    /// <returns>False if the check might miss one of them unnoticed.</returns>
-    public bool TryWatch(string[] names)
-    {
-        // Nothing is missing.
-        if (_command is not null || names.Length == 0)
-        {
-            return true;
-        }
-
-        if (!processes.TryWatchNames(_path!, names))
-        {
-            return false;
-        }
-
-        _watched = names;
-        return true;
-    }
-
     /// <summary>Removes the directory that was made for this check, if any.</summary>
     public void Remove()
     {
         if (_path is { } path)
         {
-            (_path, _filePath, _watched) = (null, null, []);
+            (_path, _filePath) = (null, null);
             processes.RemoveDirectory(path);
         }
     }
@@ -104,8 +63,7 @@ internal sealed class CheckDirectory(
         observer.ReleaseFiles(claim);
 
         // Most checks need no file, and must not fail for a full disk.
-        FileError = error ?? claim.Error;
-        if (FileError is { } cause)
+        if ((error ?? claim.Error) is { } cause)
         {
             observer.Report(LogLevel.Warn, $"agent: The check of {userEvent.Name} runs without its files: {cause}");
         }

@@ -179,7 +179,6 @@ internal sealed class HealthCheck(
 
         if (outcome.IsSuccess)
         {
-            slot.Run.ChangedNames = _event.IsDeploy ? Directory!.FindChanges() : null;
             End(failure: null);
             return;
         }

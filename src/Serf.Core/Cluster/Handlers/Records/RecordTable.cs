@@ -144,8 +144,9 @@ internal sealed class RecordTable
             KnownMark = record.Mark,
             State = record.State,
             Failure = record.State == RecordState.Ok || record.Failure.Length == 0 ? null : record.Failure,
+
+            // A success has no output. Release 1.24 has stored names of files in its place.
             Output = record.State == RecordState.Ok ? null : record.Output,
-            ChangedNames = record.State == RecordState.Ok ? ChangedNames.Decode(record.Output) : null,
             HasReturned = record.HasReturned,
             HasMissedReturn = record.HasMissedReturn && record.State == RecordState.Failed,
             HasReturnedLate = record.HasReturnedLate,
@@ -158,17 +159,7 @@ internal sealed class RecordTable
 
     private static void WriteRun(RecordedRun run, ByteBuffer output)
     {
-        // A success has no output. The names take its place, so earlier releases can still read the file.
-        if (run.State == RecordState.Ok)
-        {
-            RunRecord record = run.ToRecord() with { Output = ChangedNames.Encode(run.ChangedNames) };
-            record.Write(output, ChangedNames.SizeMax);
-        }
-        else
-        {
-            run.ToRecord().Write(output);
-        }
-
+        run.ToRecord().Write(output);
         Varint.Write(run.State == RecordState.Unchecked ? (ulong)run.Deadline : 0, output);
         Varint.WriteText((run.Batch?.WireName ?? default).Span, output);
         Varint.WriteText(run.Batch?.Payload, output);

@@ -30,12 +30,6 @@ internal struct RecordedRun
     /// <summary>Null for none.</summary>
     public byte[]? Output { get; set; }
 
-    /// <summary>
-    /// The entries in which the directory differed from the files of the deploy when its check passed. Null if that is
-    /// not known, and the check therefore cannot be repeated.
-    /// </summary>
-    public string[]? ChangedNames { get; set; }
-
     public bool HasReturned { get; set; }
 
     /// <inheritdoc cref="RunRecord.HasMissedReturn"/>

@@ -83,7 +83,7 @@ internal sealed record RunRecord(RunMark Mark, RecordState State, string Failure
         };
     }
 
-    public void Write(ByteBuffer output, int outputSizeMax = OutputSizeMax)
+    public void Write(ByteBuffer output)
     {
         Mark.Write(output);
         Varint.Write((ulong)State, output);
@@ -94,6 +94,6 @@ internal sealed record RunRecord(RunMark Mark, RecordState State, string Failure
             output);
         byte[] failure = ByteText.ToBytes(Failure);
         Varint.WriteText(failure.AsSpan(0, Math.Min(failure.Length, FailureSizeMax)), output);
-        Varint.WriteText(Output.AsSpan(Math.Max(Output.Length - outputSizeMax, 0)), output);
+        Varint.WriteText(Output.AsSpan(Math.Max(Output.Length - OutputSizeMax, 0)), output);
     }
 }

@@ -95,10 +95,7 @@ internal sealed class RunRecorder(
     public RecordedRun? EarlierRunOf(ByteString key) =>
         _table.Find(key) is { Run.IsOfEarlierAgent: true } slot ? slot.Run : null;
 
-    /// <inheritdoc cref="RecordedRun.ChangedNames"/>
-    public string[]? ChangedNamesOf(ByteString name) => _table.Find(RecordProbe.KeyOfDeploy(name))?.Run.ChangedNames;
-
-    /// <returns>The deploy of this name; null unless it is in service here, and has a check to repeat.</returns>
+    /// <returns>The deploy of this name; null unless it is in service here, and has a check.</returns>
     public UserEvent? VersionToCheck(ByteString name) => VersionToCheckIn(_table.Find(RecordProbe.KeyOfDeploy(name)));
 
     public RecordAnswer Answer(EventId probe) =>
@@ -297,15 +294,10 @@ internal sealed class RunRecorder(
         }
     }
 
-    private static UserEvent? VersionToCheckIn(RecordTable.Slot? slot)
-    {
-        if (slot?.Run is not { State: RecordState.Ok, ChangedNames: not null } run)
-        {
-            return null;
-        }
-
-        return run.Batch is { IsDeploy: true, Health.Check.Length: > 0 } deploy ? deploy : null;
-    }
+    private static UserEvent? VersionToCheckIn(RecordTable.Slot? slot) =>
+        slot?.Run is { State: RecordState.Ok, Batch: { IsDeploy: true, Health.Check.Length: > 0 } deploy }
+            ? deploy
+            : null;
 
     private RecordSummary SummaryOf(RecordTable.Slot slot) =>
         RecordSummary.Of(slot.Key, slot.Run, IsRecent(slot.Run)) with { IsSlow = IsSlow(slot.Run) };
