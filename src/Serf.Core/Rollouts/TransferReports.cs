@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Rpc.Protocol;
 using static Serf.Rollouts.MemberSelection;
@@ -27,6 +28,11 @@ internal sealed class TransferReports(List<RpcMember> members)
 
     public void Take(string node, EventReport report)
     {
+        if (report.LastResults.Exists(static one => one.Kind == FailureKind.RefusedByStoppingAgent))
+        {
+            report = new(RunState.Down, []);
+        }
+
         if (report.State == RunState.Down && !_alive.Contains(node))
         {
             _reports.Remove(node);

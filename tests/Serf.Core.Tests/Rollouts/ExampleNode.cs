@@ -56,6 +56,7 @@ internal sealed class ExampleNode(string name)
         Version = _batch?.Keep is null || Traits.Has("old-record") ? 0 : ContentHash.OfVersion(Traits.Has("other-version") ? PlainEvent : _batch),
         Accepted = Traits.Has("has-accepted") && _record is { Mark: { } last } ? last with { Event = new(last.Event.Time + 1, 1) } : null,
         OffersCheck = ShownRecord is { State: RecordState.Ok } && _batch?.Health is not null && !Traits.Has("old-record"),
+        IsStopping = Traits.Has("stopping"),
     };
 
     private RunRecord? ShownRecord
@@ -134,6 +135,12 @@ internal sealed class ExampleNode(string name)
         {
             Traits = new(["down"]);
             return new(RunState.Down, []);
+        }
+
+        if (Traits.Has("stops-fetching"))
+        {
+            Traits = new(["stopping"]);
+            return Ended(FailureText.Refusal(FailureText.ShuttingDown));
         }
 
         return Ended(Traits.Has("disk-full") ? "no room" : "");

@@ -24,6 +24,7 @@ public sealed class RolloutCodecTests
         KeptSerial = 300,
         IsDurable = true,
         OffersCheck = true,
+        IsStopping = true,
     };
 
     [Fact]

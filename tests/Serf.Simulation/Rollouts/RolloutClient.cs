@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Results;
 using Serf.Primitives;
@@ -271,6 +272,11 @@ internal sealed class RolloutClient : IRolloutReporter
             else if (report.Results.Count > 0)
             {
                 _part.Surveyed.Add(node);
+                if (RecordAnswer.In(report.Results) is { IsStopping: true })
+                {
+                    Cluster.See("rollout: a server is stopping");
+                    _part.Members = _part.Members.ConvertAll(one => NameOf(one) == node ? one.AsStopped() : one);
+                }
             }
 
             _ = read.Take(node, report);

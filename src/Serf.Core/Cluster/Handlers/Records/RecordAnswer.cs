@@ -18,6 +18,7 @@ internal sealed record RecordAnswer(RunRecord? Last)
     private const ulong DurableFlag = 16;
     private const ulong VersionFlag = 32;
     private const ulong CheckFlag = 64;
+    private const ulong StoppingFlag = 128;
 
     /// <summary>The newest event that selects the node, begun or not; null if it remembers none.</summary>
     public RunMark? Accepted { get; init; }
@@ -43,6 +44,9 @@ internal sealed record RecordAnswer(RunRecord? Last)
     /// <summary>Its deploy is in service, and has a check that it would run for a <see cref="CheckRequest"/>.</summary>
     public bool OffersCheck { get; init; }
 
+    /// <summary>Its agent is ending, starts no batch any more, and owes no result for the name.</summary>
+    public bool IsStopping { get; init; }
+
     /// <returns>Null if the node keeps no records.</returns>
     public static RecordAnswer? In(IReadOnlyList<HandlerResult> results)
     {
@@ -63,6 +67,7 @@ internal sealed record RecordAnswer(RunRecord? Last)
             HasUnrecordedPast = (flags & UnrecordedPastFlag) != 0,
             IsDurable = (flags & DurableFlag) != 0,
             OffersCheck = (flags & CheckFlag) != 0,
+            IsStopping = (flags & StoppingFlag) != 0,
         };
         return fields.IsDamaged ? null : record;
     }
@@ -73,7 +78,7 @@ internal sealed record RecordAnswer(RunRecord? Last)
         Varint.Write(
             (Last is null ? 0 : LastFlag) | (Accepted is null ? 0 : AcceptedFlag) | (Seen is null ? 0 : SeenFlag)
             | (HasUnrecordedPast ? UnrecordedPastFlag : 0) | (IsDurable ? DurableFlag : 0)
-            | (Version == 0 ? 0 : VersionFlag) | (OffersCheck ? CheckFlag : 0),
+            | (Version == 0 ? 0 : VersionFlag) | (OffersCheck ? CheckFlag : 0) | (IsStopping ? StoppingFlag : 0),
             output);
         Last?.Write(output);
         Accepted?.Write(output);

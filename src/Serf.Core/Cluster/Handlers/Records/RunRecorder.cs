@@ -106,6 +106,8 @@ internal sealed class RunRecorder(
             HasUnrecordedPast = _table.HasUnrecordedPast && _file is not null,
             IsDurable = _file is not null,
             OffersCheck = VersionToCheckIn(_table.Find(probe)) is not null,
+            IsStopping = commands.IsClosed
+                && _table.Find(probe)?.Run is not { Exists: true, State: RecordState.Running or RecordState.Unchecked },
         };
 
     /// <returns>The most important first.</returns>
