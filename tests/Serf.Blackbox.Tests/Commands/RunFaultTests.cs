@@ -174,6 +174,18 @@ public sealed class RunFaultTests : CommandCluster
         _ = CliResult.Of("sh", "-c", $"kill {Recorded("service")[0]}");
     }
 
+    // With TMOUT from a login, bash would give up its wait, and end the commands.
+    [Fact]
+    public void The_shell_that_ends_the_commands_gets_only_the_path()
+    {
+        Agent web = Webs(1)[0];
+        AssertEnds(0, "1 of 1", RunAsAnna(web, "true"));
+
+        CliResult variables = CliResult.Of("sh", "-c", $"cut -z -d = -f 1 </proc/$({FindGuardOf(web)})/environ");
+
+        Assert.Equal("PATH\0", variables.Output);
+    }
+
     [Fact]
     public void A_restart_ends_a_command_whose_process_was_not_recorded()
     {
@@ -289,10 +301,12 @@ public sealed class RunFaultTests : CommandCluster
         AssertEnds(1, "(?s)web2: has fetched the files.*only fetches files", web.Cli("history", $"-id={fetch}", "-follow"));
     }
 
-    private static void KillGuardOf(Agent agent)
+    private static void KillGuardOf(Agent agent) =>
+        Assert.Equal(0, CliResult.Of("sh", "-c", $"kill -KILL $({FindGuardOf(agent)})").ExitCode);
+
+    private static string FindGuardOf(Agent agent)
     {
         string isChild = $"grep -qs '^PPid:.{agent.Process.Id}$' $path/status";
-        string guards = $"for path in /proc/[0-9]*; do {isChild} && grep -qsa 'agent is killed' $path/cmdline && echo ${{path#/proc/}}; done";
-        Assert.Equal(0, CliResult.Of("sh", "-c", $"kill -KILL $({guards})").ExitCode);
+        return $"for path in /proc/[0-9]*; do {isChild} && grep -qsa 'agent is killed' $path/cmdline && echo ${{path#/proc/}}; done";
     }
 }

@@ -170,7 +170,7 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
 
     void ICommandHost.RemoveDirectory(string path) => _directoryCount--;
 
-    void ICommandHost.SyncDisks(Action onSynced)
+    void ICommandHost.SyncDisks(Action<string?> onSynced)
     {
         List<SimRun> written = Machine.Runs.FindAll(static run => run.HasSucceeded && run.Agent.Boot == run.Machine.Boot);
         double secondsMax = World.Chaos.IsOn && World.Random.Below(3) == 0 ? 4 : 0.3;
@@ -179,7 +179,7 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
         {
             _syncCount--;
             written.ForEach(static run => run.IsSynced = true);
-            onSynced();
+            onSynced(null);
         }));
     }
 

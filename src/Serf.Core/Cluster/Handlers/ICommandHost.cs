@@ -35,6 +35,6 @@ internal interface ICommandHost
     }
 
     /// <summary>Waits until all file systems have written what programs have changed so far.</summary>
-    /// <param name="onSynced">Runs on the handler thread.</param>
-    void SyncDisks(Action onSynced);
+    /// <param name="onSynced">Runs on the handler thread, with null or the error.</param>
+    void SyncDisks(Action<string?> onSynced);
 }

@@ -210,11 +210,11 @@ internal abstract partial class RunLauncher<TScript>(
     private void CompleteWhenSynced(TScript script, HandlerInvocation invocation, RunOutcome outcome)
     {
         _installed.Add((script, invocation));
-        commandHost!.SyncDisks(() =>
+        commandHost!.SyncDisks(error =>
         {
             if (_installed.Remove((script, invocation)))
             {
-                Complete(script, invocation, outcome);
+                Complete(script, invocation, error is null ? outcome : new(error) { Output = outcome.Output });
             }
         });
     }

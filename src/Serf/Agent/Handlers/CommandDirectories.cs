@@ -29,6 +29,8 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
 
     private readonly DiskWorker _disk = new("commands");
 
+    public string StorePath => Path.GetDirectoryName(path)!;
+
     /// <summary>
     /// Ends the commands that an earlier agent has left running, in case its <see cref="CommandGuard"/> has not, and
     /// removes their directories. Before the handler thread starts.

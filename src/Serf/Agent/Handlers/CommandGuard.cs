@@ -77,10 +77,14 @@ internal sealed unsafe class CommandGuard
 
         Descriptors.SetNonBlocking(_pipe);
         _ = Libc.WriteAll(_pipe, line, out _);
-        byte** environment = Libc.GetEnvironment();
-        CommandStart start = new() { Environment = environment, Input = input, Output = input, Directory = "/" };
+        CommandStart start = new()
+        {
+            Environment = PathEnvironment.Block,
+            Input = input,
+            Output = input,
+            Directory = "/",
+        };
         _ = start.Start(ByteText.ToBytes(Script + "\0"), out _process, out _);
-        Libc.FreeEnvironment(environment);
         Descriptors.Close(ref input);
     }
 }

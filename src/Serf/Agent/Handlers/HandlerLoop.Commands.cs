@@ -7,6 +7,7 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
+using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
 
 namespace Serf.Agent.Handlers;
@@ -27,7 +28,8 @@ internal sealed partial class HandlerLoop : ICommandHost
     private Dictionary<int, int> _waiters = [];
 
     // A thread of its own, because a file system that hangs must hold up nothing else.
-    private DiskWorker? _sync;
+    private DiskWorker? _syncThread;
+    private FileSystemSync? _sync;
 
     /// <summary>Null without an event store. Set before the thread starts.</summary>
     public CommandDirectories? Directories { get; set; }
@@ -104,13 +106,16 @@ internal sealed partial class HandlerLoop : ICommandHost
 
     bool ICommandHost.HasDirectory(string path) => Libc.TryStat(path, out _);
 
-    void ICommandHost.SyncDisks(Action onSynced)
+    void ICommandHost.SyncDisks(Action<string?> onSynced)
     {
-        _sync ??= new DiskWorker("sync");
-        _sync.Run(() =>
+        _syncThread ??= new DiskWorker("sync");
+        _sync ??= new FileSystemSync(
+            Directories is null ? ["/"] : ["/", Directories.StorePath],
+            text => _inbox.Post(() => _observer.Report(LogLevel.Warn, text)));
+        _syncThread.Run(() =>
         {
-            Libc.SyncFileSystems();
-            _inbox.Post(onSynced);
+            string? error = _sync.Run();
+            _inbox.Post(() => onSynced(error));
         });
     }
 

@@ -447,6 +447,20 @@ internal static unsafe partial class Libc
     [LibraryImport("libc", EntryPoint = "sync")]
     public static partial void SyncFileSystems();
 
+    /// <summary>The same for the file system of one path, if that can be opened.</summary>
+    public static void SyncFileSystemOf(string path)
+    {
+        int descriptor = OpenFile(path, OpenReadOnly | OpenNonBlocking);
+        if (descriptor >= 0)
+        {
+            _ = SyncFileSystem(descriptor);
+            Descriptors.Close(ref descriptor);
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "syncfs")]
+    private static partial int SyncFileSystem(int descriptor);
+
     [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
     private static partial int SyncDescriptor(int descriptor);
 

@@ -278,7 +278,7 @@ public sealed class MigrationQueueTests
         {
         }
 
-        public void SyncDisks(Action onSynced) => throw new NotSupportedException();
+        public void SyncDisks(Action<string?> onSynced) => throw new NotSupportedException();
 
         public void Start(HandlerQueue queue, HandlerInvocation invocation) => throw new NotSupportedException();
 

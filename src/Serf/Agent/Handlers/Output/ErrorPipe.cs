@@ -31,7 +31,7 @@ internal sealed unsafe class ErrorPipe(int readEnd, ErrorRelay relay, OutputTail
     public int LostSize { get; private set; }
 
     /// <summary>Starts the shell. If that fails, the handler works all the same.</summary>
-    public void StartStandby(byte** environment)
+    public void StartStandby()
     {
         if (Descriptors.CreatePipe(out int input, out _standbyInput) != 0)
         {
@@ -40,8 +40,8 @@ internal sealed unsafe class ErrorPipe(int readEnd, ErrorRelay relay, OutputTail
 
         // Its own group spares it the Ctrl-C that stops the agent.
         _ = Spawn.Program(
-            ["/bin/sh", "-c", StandbyScript], environment, input, output: _readEnd, ownGroup: true, out _standby,
-            errors: relay.Descriptor);
+            ["/bin/sh", "-c", StandbyScript], PathEnvironment.Block, input, output: _readEnd, ownGroup: true,
+            out _standby, errors: relay.Descriptor);
         Descriptors.Close(ref input);
     }
 
