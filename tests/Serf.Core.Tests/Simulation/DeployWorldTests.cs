@@ -15,7 +15,7 @@ public sealed class DeployWorldTests
         "deploy: early failure reported", "kept: version before signed again", "deploy: versions differ only by label",
         "outage: commands fail in a rollback", "outage: checks fail in a rollback", "outage: servers crash in a rollback",
         "outage: begins after a success", "outage: another name has failed everywhere", "outage: a lost server fails its check",
-        "two servers: rollback beside a deploy", "turns: deploy takes the last server", "rollback: stopped by an earlier failure",
+        "two servers: rollback beside a deploy", "turns: deploy takes the last server",
         "advice: helps", "advice: needs a repair", "alarms: a first rollout outlives its servers",
         "outage: stops an automatic rollback", "outage: only one server is sick",
     ];

@@ -156,11 +156,6 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
         _directoryCount++;
         double seconds = Machine.CopySeconds
             ?? (World.Chaos.IsOn && World.Random.Below(5) == 0 ? World.Random.Between(0, 10) : 0);
-        if (seconds > 0)
-        {
-            Machine.CopiesUntil = Instant.Max(Machine.CopiesUntil, World.Now + TimeSpan.FromSeconds(seconds));
-        }
-
         Cluster.After(seconds, () => Post(() =>
         {
             Cluster.Tell(observer => observer.OnDirectoryMade(_agent));

@@ -142,9 +142,6 @@ internal sealed class Machine
     /// <summary>How long it takes to copy the files of a run; null to draw that.</summary>
     public double? CopySeconds { get; set; }
 
-    /// <summary>The end of the last copy of a run's files that has taken time.</summary>
-    public Instant CopiesUntil { get; set; } = Instant.LongAgo;
-
     /// <summary>The end of the last time in which a disk was full.</summary>
     public Instant DiskFullUntil { get; private set; } = Instant.LongAgo;
 

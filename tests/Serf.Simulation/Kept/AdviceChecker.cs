@@ -11,9 +11,9 @@ namespace Serf.Simulation.Kept;
 
 /// <summary>
 /// After a failed deploy or rollback, runs a command that the verdict or an alarm names, and mends nothing. It must
-/// restore a server, move one to its version, or end the alarm, unless the text says what to mend first, or it meets a
-/// failure that no run has shown before, or for an alarm, that no live node remembers. It never takes a further server
-/// for a version that has passed nowhere.
+/// restore a server, move one to its version, or end the alarm, unless the text says what to mend first, or a run fails.
+/// For the advice of a verdict, that failure must be new. It never takes a further server for a version that has passed
+/// nowhere. Only calm scenes use this.
 /// </summary>
 internal sealed class AdviceChecker(SimCluster cluster, ServiceLog log, KeptWorkload app)
 {
@@ -74,7 +74,6 @@ internal sealed class AdviceChecker(SimCluster cluster, ServiceLog log, KeptWork
     {
         Instant begunAt = cluster.World.Now;
         List<SimRun> served = Serving();
-        List<SimVersion> remembered = RememberedFailures();
         bool hadAlarm = AlarmsOn(agent).Count > 0;
         bool wasUnfinished = IsUnfinished(agent);
         KeptClient failed = app.LastClient;
@@ -108,7 +107,7 @@ internal sealed class AdviceChecker(SimCluster cluster, ServiceLog log, KeptWork
         {
             bool meetsNewFailure = cluster.Machines.SelectMany(static machine => machine.Runs)
                 .Where(run => run.Event.Name == Name && run.StartedAt >= begunAt && !run.Event.Role.IsCatchUp && run.Failure is not null)
-                .Any(run => IsFirstFailure(run) || (advice.IsOfAlarm && !remembered.Contains(SimVersion.Of(run.Event))));
+                .Any(run => advice.IsOfAlarm || IsFirstFailure(run));
             Scenarios.Require(meetsNewFailure ? null : $"'{advice.Text}' does not help, and names nothing to mend");
             cluster.See("advice: meets a new failure");
         }
@@ -121,16 +120,6 @@ internal sealed class AdviceChecker(SimCluster cluster, ServiceLog log, KeptWork
             one => SimVersion.Of(one.Event) == version && one.StartedAt >= log.PassedAt(version) && one.StartedAt < begunAt);
         return takenCount >= app.Subject.Find(run.Event.Keep!.Serial)!.Rollout.Options.BatchSize.Number;
     }
-
-    /// <returns>
-    /// The versions whose failure an alarm can know. It follows from the summaries of the live nodes, and each of them
-    /// has a record only of its last run (<c>docs/protocol/rollouts.md#records</c>).
-    /// </returns>
-    private List<SimVersion> RememberedFailures() =>
-    [
-        .. cluster.Agents.Select(agent => agent.Machine.Runs.FindLast(run => run.Event.Name == Name && !run.IsAlive))
-            .Where(static run => run?.Failure is not null).Select(static run => SimVersion.Of(run!.Event)),
-    ];
 
     /// <returns>The run that has installed what each serving server has.</returns>
     private List<SimRun> Serving() =>

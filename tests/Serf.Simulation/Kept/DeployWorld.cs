@@ -114,6 +114,7 @@ internal sealed class DeployWorld(ulong seed, SortedDictionary<string, int> sigh
         AwaitClients();
         Machine? missed = machines.Except(sick).FirstOrDefault(machine => app.Subject.TagOf(machine.Agent!) != good);
         Scenarios.Require(missed is null ? null : $"a sick server keeps the rollback from {missed}");
+        Scenarios.Require(app.Subject.StatusOn(entry)!.Versions[0].Label == good ? null : "a sick server keeps the rollback unkept");
         _clients.Sick.Clear();
         app.Failing.Clear();
         sick.ForEach(static machine => machine.ClockError = 0);

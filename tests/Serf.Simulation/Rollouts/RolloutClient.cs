@@ -180,7 +180,6 @@ internal sealed class RolloutClient : IRolloutReporter
                 Send(send.Target, send.Members, id =>
                 {
                     send.Id = id;
-                    _part.RecordBatchId(send.Members, id);
                     Advance();
                 });
                 break;

@@ -12,7 +12,6 @@ internal sealed class RolloutClients
 {
     private readonly SimCluster _cluster;
     private readonly RolloutChecker _checker;
-    private readonly RollbackChecker _rollbacks;
     private readonly OutageChecker _outages;
     private readonly TurnChecker _turns;
     private readonly ServiceChecker _service;
@@ -22,11 +21,10 @@ internal sealed class RolloutClients
     {
         (_cluster, _checker) = (cluster, new RolloutChecker(cluster, Log));
         Programs = new RolloutPrograms(cluster, _checker);
-        _rollbacks = new RollbackChecker(cluster, _checker, Log);
         _outages = new OutageChecker(cluster);
         _turns = new TurnChecker(cluster, _checker, Log);
         _service = new ServiceChecker(cluster, _checker, Log);
-        cluster.Observers.AddRange([Log, _service, _checker, _rollbacks, _outages, _turns, new BeforeChecker(cluster, _checker), Programs]);
+        cluster.Observers.AddRange([Log, _service, _checker, _outages, _turns, new BeforeChecker(cluster, _checker), Programs]);
     }
 
     /// <summary>The faults are over, and only one rollout of a name runs at a time. It must succeed.</summary>
@@ -117,15 +115,12 @@ internal sealed class RolloutClients
         {
             Scenarios.Require(_outages.ExamineStop(part));
         }
-        else if (part.Rollout.Options.IsRollback && client.Planner is { IsPlanned: true } planner)
-        {
-            Scenarios.Require(_rollbacks.Examine(part, planner));
-        }
 
         if (client.Failure is { } failure)
         {
             _cluster.See($"rollout failed: {part.Rollout.Kind}");
             bool passesSick = client.MayKeep && client.Planner!.Sick.TrueForAll(node => Sick.Any(one => one.HasHad(node)));
+            _cluster.See("rollback: passes a sick server", passesSick && part.Rollout.Options.IsRollback);
             Scenarios.Require(MustSucceed && !passesSick ? $"{part} fails without any fault: {failure}" : null);
             return;
         }

@@ -16,7 +16,6 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
 {
     private readonly HashSet<string> _sent = [];
     private readonly HashSet<string> _downSinceBatch = [];
-    private readonly List<(string Node, EventId Id, Instant SentAt)> _batches = [];
 
     public SentRollout Rollout => rollout;
 
@@ -68,12 +67,6 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
 
     public Instant EndedAt { get; set; } = Instant.Never;
 
-    /// <summary>For a rollback: the machines that were out of service, or had failed, before their batch.</summary>
-    public HashSet<Machine> Sick { get; } = [];
-
-    /// <summary>Those of them whose last run had failed before the client asked them, and sent their last batch.</summary>
-    public HashSet<Machine> HadFailed { get; } = [];
-
     /// <summary>For a deploy: the machines that have shown neither a version nor a failure of an earlier name.</summary>
     public HashSet<Machine> Unprepared { get; } = [];
 
@@ -93,13 +86,6 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
 
     public bool HasSentTo(Machine machine) => _sent.Any(machine.HasHad);
 
-    /// <returns>The default if the client's agent has accepted no batch for it.</returns>
-    public (EventId Id, Instant SentAt) LastBatchOf(Machine machine)
-    {
-        (_, EventId id, Instant sentAt) = _batches.FindLast(one => machine.HasHad(one.Node));
-        return (id, sentAt);
-    }
-
     /// <summary>The client has seen it down after the last batch, and has neither heard of a run there nor taken it.</summary>
     public bool HasLostBeforeBatch(Machine machine) => MembersAtBatch is not null && _downSinceBatch.Any(machine.HasHad)
         && !machine.Runs.Exists(
@@ -109,11 +95,6 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
     {
         foreach (Machine machine in entry.Cluster.Machines.Where(one => rollout.Options.Keeps && !HasSentTo(one)))
         {
-            if (rollout.Options.IsRollback && !IsHealthy(machine))
-            {
-                Sick.Add(machine);
-            }
-
             if (rollout.Options.IsCommand && machine.Agent is { } agent
                 && agent.Host.Serf.Kept.Table.Entries.Exists(one => IsUntried(agent, one.Record)))
             {
@@ -144,12 +125,6 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
             }
         }
 
-        // One that is back in service refuses its batch, and gets "one more batch, as to a serving server"
-        // (docs/protocol/rollouts.md#the-premise-of-a-batch). So only its last batch tells.
-        HadFailed.RemoveWhere(IsInBatch);
-        HadFailed.UnionWith(Sick.Where(machine => batch.Exists(one => NameOf(one) == machine.Name)
-            && Surveyed.Contains(machine.Name) && machine.Runs.FindLast(rollout.Concerns) is { Failure: SimRun.ExitFailure } last
-            && last.SeenAt < SurveyedAt));
         SentWhileOut.RemoveWhere(IsInBatch);
         SentWhileOut.UnionWith(
             log.Outages.Where(run => run.Event.Name == rollout.Options.Name).Select(static run => run.Machine).Where(IsInBatch));
@@ -163,13 +138,7 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
         bool IsInBatch(Machine machine) => batch.Exists(one => machine.HasHad(NameOf(one)));
     }
 
-    public void RecordBatchId(List<RpcMember> batch, EventId id) =>
-        _batches.AddRange(batch.Select(one => (NameOf(one), id, entry.Cluster.World.Now)));
-
     public override string ToString() => $"client {number} of {rollout}";
-
-    private bool IsHealthy(Machine machine) => machine.Agent?.KeptTagOf(rollout.Options.Name).Length > 0
-        && machine.Runs.FindLast(run => run.Event.Name == rollout.Options.Name) is { HasSucceeded: true };
 
     private bool IsUntried(SimAgent agent, UserEvent? record) => record is { IsDeploy: true }
         && record.Details!.FirstSerial < rollout.Options.Target.Details!.FirstSerial

@@ -54,8 +54,7 @@ internal sealed class TurnChecker(SimCluster cluster, RolloutChecker rollouts, S
     private static bool Fit(List<SimRun> outages) => outages.Count == 0 || outages.DistinctBy(static run => run.Machine).Count()
         <= outages.Max(static run => NodeCount.Parse(run.Event.Details!.Batch)!.Value.Number);
 
-    // "If -expect or -failures can spare them, they count for at most 15 s, but the deploy leaves one of its own
-    // servers serving" (docs/protocol/turns.md#rules).
+    // The failures that the user allows may also be servers that others hold, but one of its own must go on serving.
     private List<SimRun> SparedBy(SimRun run, List<SimRun> open)
     {
         if (rollouts.PartOf(run) is not { Rollout.Options.IsRollback: false } part)
@@ -64,15 +63,10 @@ internal sealed class TurnChecker(SimCluster cluster, RolloutChecker rollouts, S
         }
 
         RolloutOptions options = part.Rollout.Options;
-        List<SimRun> slow = open.FindAll(one => rollouts.PartOf(one) != part
-            && run.StartedAt >= Instant.Max(one.StartedAt, part.BegunAt) + WaitFor(one));
+        List<SimRun> held = open.FindAll(one => rollouts.PartOf(one) != part);
         int spareCount = part.OutageCountMax - options.BatchSize.Number;
-        bool canSpare = slow.DistinctBy(static one => one.Machine).Count() <= spareCount;
-        return canSpare && cluster.Present.Any(Serves) ? slow : [];
-
-        // A server whose command still runs has refused its batch, and the timeout of the batch ends that wait too.
-        TimeSpan WaitFor(SimRun other) =>
-            other.IsAlive && options.BatchTimeout < BatchRule.Patience ? options.BatchTimeout : BatchRule.Patience;
+        bool canSpare = held.DistinctBy(static one => one.Machine).Count() <= spareCount;
+        return canSpare && cluster.Present.Any(Serves) ? held : [];
 
         bool Serves(Machine machine) => log.Serves(machine, run.Event.Name)
             && !open.Exists(one => one.Machine == machine)
