@@ -20,8 +20,8 @@ namespace Serf.Simulation.Rollouts;
 /// <list type="number">
 /// <item>Of the nodes that one client has begun on, at most a batch and the tolerated failures are out of service. At
 /// most a batch of them are not known to the client as failed or down. Nothing can pace the return of nodes that
-/// were down when they got a plain batch. A rollback, or a deploy that can spare them, need not wait for servers that
-/// were not serving when their batch was sent, or when it began. <see cref="ServiceChecker"/> counts across clients.</item>
+/// were down when they got a plain batch. A kept version costs nothing on a server that was out of service
+/// when its batch was sent, or when it began. <see cref="ServiceChecker"/> counts across clients.</item>
 /// <item>No handler or command begins an older rollout after a newer one. Kept events have their own order.</item>
 /// <item>At exit code 0, each node that counts has been in service with this version, and had begun no other when the
 /// client last asked.</item>
@@ -280,15 +280,9 @@ internal sealed class RolloutChecker(SimCluster cluster, ServiceLog log) : Agent
     private bool IsWithinLimits(List<Machine> away, RolloutPart part, SimRun starting)
     {
         RolloutOptions options = part.Rollout.Options;
-        List<Machine> counted = away.FindAll(machine => !MayBePassed(machine) || IsTaken(machine));
-        return counted.Count <= part.OutageCountMax && counted.Count(IsAwaited) <= options.BatchSize.Number;
-
-        // One that went down without a word runs its batch only if it is out of service anyway.
-        bool MayBePassed(Machine machine) =>
-            options.PassesSick || (options.Keeps && part.SentWhileSilent.Any(machine.HasHad));
-
-        bool IsAwaited(Machine machine) =>
-            !part.GivenUp.Any(machine.HasHad) && (!options.Keeps || IsTaken(machine) || IsNew(machine));
+        List<Machine> counted = away.FindAll(machine => !options.Keeps || IsTaken(machine) || IsNew(machine));
+        int awaitedCount = counted.Count(machine => !part.GivenUp.Any(machine.HasHad));
+        return counted.Count <= part.OutageCountMax && awaitedCount <= options.BatchSize.Number;
 
         bool IsTaken(Machine machine) => !part.SentWhileOut.Contains(machine)
             && machine.Runs.Append(starting).Any(run => run.Machine == machine && log.HasTaken(run) && PartOf(run) == part);
