@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text;
-using System.Text.Json;
 using Serf.Agent.Configuration;
 using Serf.Agent.Json;
 using Serf.Fuzz.Engine;
@@ -33,15 +32,7 @@ internal sealed class ConfigTarget : FuzzTarget
 
     public override void Run(ReadOnlySpan<byte> input)
     {
-        JsonError? error = JsonParser.Parse(input, out _, out int end);
-        if (error is null && System.Text.Unicode.Utf8.IsValid(input))
-        {
-            Utf8JsonReader reader = new(input[..end], new JsonReaderOptions { MaxDepth = JsonParser.DepthMax + 1 });
-            while (reader.Read())
-            {
-            }
-        }
-
+        JsonError? error = JsonTree.ReadFirst(input, out _, out _);
         AgentConfig config;
         try
         {

@@ -7,7 +7,6 @@ using Serf.Cluster.Snapshot;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
-using Serf.Primitives.Text;
 
 namespace Serf.Fuzz.Targets;
 
@@ -98,14 +97,17 @@ internal sealed class SnapshotTarget : FuzzTarget
     private static bool IsAddress(string text) =>
         new SnapshotPeer(default, new ByteString(Encoding.Latin1.GetBytes(text))).TryGetAddress(out _);
 
+    private static string Bare(string line) =>
+        line[(line.StartsWith("\u00ef\u00bb\u00bf", StringComparison.Ordinal) ? 3 : 0)..].TrimEnd('\r');
+
     private static string Plainly(ReadOnlySpan<byte> input, bool rejoins)
     {
         Dictionary<string, string> alive = [];
         List<(string Name, string Address)> failed = [];
         ulong?[] latest = new ulong?[3];
         ulong[] times = new ulong[3];
-        string text = Encoding.Latin1.GetString(TextDecoder.Decode(input));
-        foreach (string line in text.Split('\n').SkipLast(1).Select(whole => whole.TrimEnd('\r')))
+        string text = Encoding.Latin1.GetString(input);
+        foreach (string line in text.Split('\n').SkipLast(1).Select(Bare))
         {
             string? Rest(string prefix) =>
                 line.StartsWith(prefix, StringComparison.Ordinal) ? line[prefix.Length..] : null;

@@ -1,5 +1,6 @@
 using System;
 using System.Globalization;
+using System.Text;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
@@ -23,8 +24,7 @@ internal sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
 
     private readonly SnapshotState _state = new();
     private readonly ByteBuffer _line = new();
-    private readonly TextDecoder _decoder = new();
-    private bool _hasReturns;
+    private bool _isEdited;
     private long _leaveCount;
     private bool _isTooLong;
     private bool _isMemberTimeFresh = true;
@@ -49,13 +49,12 @@ internal sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
     public void Read(ReadOnlySpan<byte> bytes)
     {
         _state.Size += bytes.Length;
-        Split(_decoder.Decode(bytes, isLast: false));
+        Split(bytes);
     }
 
     /// <summary>Ends the snapshot. Call this once, after the last piece.</summary>
     public SnapshotState Finish()
     {
-        Split(_decoder.Decode([], isLast: true));
         if (_line.Length > 0 || _isTooLong)
         {
             // An unfinished line is ignored, as in the original, because half a line may mean something other
@@ -66,7 +65,7 @@ internal sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
         }
 
         // New lines are appended in plain UTF-8 with newlines. The lines before them must have the same form.
-        _state.MustRewrite |= _decoder.HasConverted || _hasReturns;
+        _state.MustRewrite |= _isEdited;
         if (_state.WarningCount > WarningCountMax)
         {
             log.Write(
@@ -168,10 +167,9 @@ internal sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
 
     private void ReadLine(ReadOnlySpan<byte> line)
     {
-        // An editor may have ended the lines with CR LF.
-        int returnCount = line.Length - line.TrimEnd((byte)'\r').Length;
-        _hasReturns |= returnCount > 0;
-        line = line[..^returnCount];
+        // An editor may have added a byte-order mark and CR LF. Names are any bytes, so the file is not read as text.
+        _isEdited |= line.TryTake(Encoding.UTF8.Preamble) | line.EndsWith((byte)'\r');
+        line = line.TrimEnd((byte)'\r');
         ReadOnlySpan<byte> name;
         ReadOnlySpan<byte> address;
         switch (KindOf(line, out ReadOnlySpan<byte> value))

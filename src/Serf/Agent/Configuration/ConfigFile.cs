@@ -39,9 +39,9 @@ internal static class ConfigFile
     /// <exception cref="SerfException">The reason, without the name of the file.</exception>
     public static AgentConfig Decode(ReadOnlySpan<byte> json, ConfigWarnings warnings)
     {
-        if (JsonParser.Parse(json, out JsonValue file, out int end) is { } error)
+        if (JsonTree.ReadFirst(json, out JsonValue file, out int end) is { } error)
         {
-            throw new SerfException(JsonErrorLocator.Place(json, end, error));
+            throw new SerfException(error.ToString());
         }
 
         ReportLosses(json, end, file.Kind == JsonKind.Map, warnings);
@@ -69,14 +69,12 @@ internal static class ConfigFile
         }
 
         // Without an opening brace there are no settings at all, which is a separate error.
-        if (isObject && JsonParser.ParseWhole(json.TrimEnd(FileEnds), out _, out _) is { } extra)
+        if (isObject && JsonTree.ReadWhole(json.TrimEnd(FileEnds), out _) is { } extra)
         {
-            int next = json.Length - json[end..].TrimStart(" \t\r\n"u8).Length;
             int line = TextFile.LineOf(json, end);
             string lost = KeysIn(json[end..]);
             warnings.Lose(
-                JsonErrorLocator.Place(json, next, extra)
-                + $"; the settings end on line {line}, and the agent ignores the rest{lost}",
+                $"{extra}; the settings end on line {line}, and the agent ignores the rest{lost}",
                 $"the settings end on line {line}: the rest is ignored{lost}");
         }
     }

@@ -36,7 +36,7 @@ internal static class VariableText
     /// <returns>Null if the text is not JSON.</returns>
     public static JsonValue? Json(string text, out string error)
     {
-        JsonError? failure = JsonParser.ParseWhole(ByteText.ToBytes(text), out JsonValue value, out _);
+        JsonError? failure = JsonTree.ReadWhole(ByteText.ToBytes(text), out JsonValue value);
         error = failure?.Text ?? "";
         return failure is null ? value : null;
     }

@@ -1,4 +1,7 @@
 using System;
+using System.Buffers;
+using System.IO;
+using System.Text;
 using Serf.Hosts;
 using Serf.Linux.Interop;
 using Serf.Primitives;
@@ -10,8 +13,7 @@ namespace Serf.Agent.Files;
 internal static class TextFile
 {
     /// <summary>
-    /// Reads a file, a pipe or a device to its end. Byte-order marks are dropped and UTF-16 becomes UTF-8.
-    /// Other encodings are left as they are, for <see cref="EncodingError"/> to find.
+    /// Reads a file, a pipe or a device to its end, and applies <see cref="ToUtf8"/>.
     /// </summary>
     /// <param name="failure">Prefix of the message if the file cannot be read.</param>
     /// <param name="shown">Replaces the path in the message; null for the path itself.</param>
@@ -20,7 +22,20 @@ internal static class TextFile
     /// </exception>
     public static byte[] Read(
         string path, string failure, int sizeMax = Limits.ConfigFileSizeMax, string? shown = null) =>
-        TextDecoder.Decode(ReadBytes(path, failure, sizeMax, shown)).ToArray();
+        ToUtf8(ReadBytes(path, failure, sizeMax, shown));
+
+    /// <summary>
+    /// Drops a byte-order mark, and converts the UTF-16 or UTF-32 that it announces. Other bytes stay as they are, for
+    /// <see cref="EncodingError"/> to judge.
+    /// </summary>
+    public static byte[] ToUtf8(byte[] bytes)
+    {
+        using StreamReader reader = new(new MemoryStream(bytes), Encoding.Latin1);
+        _ = reader.Peek();
+        return reader.CurrentEncoding is UnicodeEncoding or UTF32Encoding
+            ? Encoding.UTF8.GetBytes(reader.ReadToEnd())
+            : bytes[reader.CurrentEncoding.Preamble.Length..];
+    }
 
     /// <summary>As <see cref="Read"/>, for a file that is not text.</summary>
     public static byte[] ReadBytes(
@@ -54,8 +69,13 @@ internal static class TextFile
     /// <returns>Null for UTF-8, else <c>line 3 contains the byte 0xe9, which is not UTF-8</c>.</returns>
     public static string? EncodingError(ReadOnlySpan<byte> text)
     {
-        int offset = TextDecoder.ErrorIn(text);
-        return offset < 0 ? null
+        int offset = 0;
+        while (Rune.DecodeFromUtf8(text[offset..], out _, out int size) == OperationStatus.Done)
+        {
+            offset += size;
+        }
+
+        return offset == text.Length ? null
             : $"line {LineOf(text, offset)} contains the byte 0x{text[offset]:x2}, which is not UTF-8: "
                 + "save the file as UTF-8";
     }
@@ -75,6 +95,12 @@ internal static class TextFile
         if (EncodingError(content) is { } error)
         {
             throw new SerfException($"{name}: {error}");
+        }
+
+        // Such a file is UTF-16 without a mark. As a token it would be accepted, and match nothing that is typed.
+        if (content.TrimEnd((byte)0).Contains((byte)0))
+        {
+            throw new SerfException($"{name}: contains NUL bytes: save the file as UTF-8");
         }
 
         string text = Bare(ByteText.FromBytes(content));

@@ -8,7 +8,7 @@ using Serf.Primitives.Text;
 
 namespace Serf.Agent.Json;
 
-/// <summary>Reads and writes a tags file or a keyring file, with the original's error texts.</summary>
+/// <summary>Reads and writes a tags file or a keyring file.</summary>
 /// <param name="kind">The name of the file in messages: <c>keyring file</c>.</param>
 /// <param name="form">A short example of the right content, for hints.</param>
 internal sealed class JsonFile(string kind, string form)
@@ -40,11 +40,11 @@ internal sealed class JsonFile(string kind, string form)
     /// <exception cref="SerfException"><c>Failed to decode keyring file: REASON</c></exception>
     public List<JsonValue> Decode(ReadOnlySpan<byte> json, JsonKind wanted, string type, string path)
     {
-        if (JsonParser.ParseWhole(json, out JsonValue file, out int end) is { } error)
+        if (JsonTree.ReadWhole(json, out JsonValue file) is { } error)
         {
             throw new SerfException($"Failed to decode {kind}: {error.Text}")
             {
-                Hint = $"See '{path}', {JsonErrorLocator.Find(json, end, error)}",
+                Hint = $"See '{path}', {error.Place}",
             };
         }
 

@@ -124,7 +124,8 @@ internal sealed class DecodeCommand(FlagSet flags) : Command(flags)
         int sizeMax = isStream ? DecodeStreamSizeMax : Limits.PacketSizeMax;
         using LineDecoder decoder = new(dissect, printer, sizeMax);
         using HexLines lines = new(decoder, sizeMax);
-        byte[] input = new byte[ReadSize];
+        using StreamReader reader = new(context.Input, bufferSize: ReadSize, leaveOpen: true);
+        char[] input = new char[ReadSize];
         string failure = ReadFailure;
         try
         {
@@ -132,7 +133,7 @@ internal sealed class DecodeCommand(FlagSet flags) : Command(flags)
             while (size > 0)
             {
                 failure = ReadFailure;
-                size = context.Input.Read(input);
+                size = reader.Read(input);
                 failure = WriteFailure;
                 lines.Feed(input.AsSpan(0, size));
 

@@ -7,8 +7,8 @@ namespace Serf.Cli.Decode;
 
 /// <summary>
 /// Converts lines of hexadecimal digits (either case) to bytes. Bytes may be separated by spaces, tabs,
-/// colons, commas or dashes, and prefixed with <c>0x</c> or <c>\x</c>. A byte-order mark and UTF-16 are
-/// accepted. After an error or the size limit, the rest of the line is skipped.
+/// colons, commas or dashes, and prefixed with <c>0x</c> or <c>\x</c>. After an error or the size limit,
+/// the rest of the line is skipped.
 /// </summary>
 /// <param name="decoder">Receives each line as soon as it is complete.</param>
 internal sealed class HexLines(LineDecoder decoder, int sizeMax) : IDisposable
@@ -18,7 +18,6 @@ internal sealed class HexLines(LineDecoder decoder, int sizeMax) : IDisposable
     // Bytes per line in the output of "xxd -p", which wraps longer packets.
     private const int WrappedSize = 30;
 
-    private readonly TextDecoder _text = new();
     private readonly ByteBuffer _line = new();
     private string? _error;
     private int _high = None;
@@ -32,11 +31,11 @@ internal sealed class HexLines(LineDecoder decoder, int sizeMax) : IDisposable
     private bool _isEscape;
 
     /// <param name="input">The next chunk of input; empty at the end of the input.</param>
-    public void Feed(ReadOnlySpan<byte> input)
+    public void Feed(ReadOnlySpan<char> input)
     {
-        foreach (byte character in _text.Decode(input, isLast: input.IsEmpty))
+        foreach (char character in input)
         {
-            if (character == (byte)'\n')
+            if (character == '\n')
             {
                 End();
                 continue;
@@ -79,9 +78,9 @@ internal sealed class HexLines(LineDecoder decoder, int sizeMax) : IDisposable
         _isEscape = false;
     }
 
-    private void Feed(byte character)
+    private void Feed(char character)
     {
-        uint digit = GoInteger.DigitOf((char)character);
+        uint digit = GoInteger.DigitOf(character);
         if (digit > 15)
         {
             FeedOther(character);
@@ -106,22 +105,22 @@ internal sealed class HexLines(LineDecoder decoder, int sizeMax) : IDisposable
         }
     }
 
-    private void FeedOther(byte character)
+    private void FeedOther(char character)
     {
         // The "0" of the prefix was already read as a digit.
-        bool isPrefix = character is (byte)'x' or (byte)'X'
+        bool isPrefix = character is 'x' or 'X'
             && (_isEscape || (_isApart && _high == 0));
-        bool parts = " \t:,-\\"u8.Contains(character);
-        _isPlain &= character == (byte)'\r';
-        if (isPrefix || (_high == None && (parts || character == (byte)'\r')))
+        bool parts = " \t:,-\\".Contains(character, StringComparison.Ordinal);
+        _isPlain &= character == '\r';
+        if (isPrefix || (_high == None && (parts || character == '\r')))
         {
             _high = None;
             _isApart = parts;
-            _isEscape = character == (byte)'\\';
+            _isEscape = character == '\\';
             return;
         }
 
-        string shown = GoText.Quote([character]);
+        string shown = GoText.Quote(character.ToString());
         _error = $"no hexadecimal digit at column {_column}: {shown}";
         _high = None;
     }

@@ -1,5 +1,6 @@
 using System;
 using System.IO;
+using System.Text;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Files;
@@ -7,7 +8,7 @@ namespace Serf.Cli.Files;
 /// <summary>Recognizes scripts that were saved on Windows. The shell's errors do not name that cause.</summary>
 internal static class ScriptHint
 {
-    private static ReadOnlySpan<byte> ByteOrderMark => [0xEF, 0xBB, 0xBF];
+    private static ReadOnlySpan<byte> ByteOrderMark => Encoding.UTF8.Preamble;
 
     /// <summary>
     /// Whether the file is a shell script with a byte-order mark. A shell fails on its first line and goes on, without

@@ -4,7 +4,6 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Linux.Interop;
 using Serf.Primitives;
-using Serf.Primitives.Text;
 
 namespace Serf.Cli.Parsing;
 
@@ -73,6 +72,6 @@ internal static class SecretText
             throw new SerfException($"{name}: larger than {CommandSecretSizeMax} bytes");
         }
 
-        return TextFile.Secret(TextDecoder.Decode(bytes.AsSpan(0, size)), name);
+        return TextFile.Secret(TextFile.ToUtf8(bytes[..size]), name);
     }
 }

@@ -134,7 +134,7 @@ internal sealed record NodePlace(string ConfigDirectory, string StateDirectory, 
     /// <exception cref="SerfException">The file cannot be read, or is no JSON.</exception>
     private static string? RpcAddressIn(string path)
     {
-        if (JsonParser.Parse(TextFile.Read(path, ""), out JsonValue file, out _) is not null)
+        if (JsonTree.ReadFirst(TextFile.Read(path, ""), out JsonValue file, out _) is not null)
         {
             throw new SerfException($"{path} is not JSON");
         }

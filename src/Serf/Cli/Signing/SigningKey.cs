@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using Serf.Agent.Files;
 using Serf.Agent.Configuration;
 using Serf.Linux.Interop;
 using Serf.Primitives;
@@ -119,7 +120,7 @@ internal sealed class SigningKey : IDisposable
     private static SigningKey? Parse(
         ReadOnlySpan<byte> file, string source, FileStat stat, CliContext context, bool mayAsk)
     {
-        string text = ByteText.FromBytes(TextDecoder.Decode(file)).Trim();
+        string text = ByteText.FromBytes(TextFile.ToUtf8(file.ToArray())).Trim();
         if (SshKeyFile.PublicKeyOf(text) is { } publicKey)
         {
             return new SigningKey(new SshAgent(context), publicKey);

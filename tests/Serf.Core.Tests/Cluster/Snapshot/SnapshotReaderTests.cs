@@ -204,16 +204,14 @@ public sealed class SnapshotReaderTests
     }
 
     [Theory]
-    [InlineData("utf-8", "\r\n")]
-    [InlineData("utf-8", "\n")]
-    [InlineData("utf-16", "\r\n")]
-    public void A_snapshot_that_an_editor_has_saved_is_read_and_written_anew(string encodingName, string lineEnd)
+    [InlineData("\r\n")]
+    [InlineData("\n")]
+    public void A_snapshot_that_an_editor_has_saved_is_read_and_written_anew(string lineEnd)
     {
-        Encoding encoding = Encoding.GetEncoding(encodingName);
         string text = "alive: a 10.0.0.1:1\nclock: 5\nalive: b 10.0.0.2:1\nnot-alive: b\n"
             .Replace("\n", lineEnd, StringComparison.Ordinal);
         SnapshotReader reader = new(false, _told);
-        reader.Read([.. encoding.GetPreamble(), .. encoding.GetBytes(text)]);
+        reader.Read([.. Encoding.UTF8.Preamble, .. Encoding.UTF8.GetBytes(text)]);
 
         SnapshotState state = reader.Finish();
 

@@ -44,6 +44,16 @@ public sealed class ConfigMistakeTests : IDisposable
         Assert.Empty(others.Warnings);
     }
 
+    [Theory]
+    [InlineData(@"\ud83d\ude00 \\ud800", "\U0001F600 \\ud800")]
+    [InlineData(@"\ude00\ud83d\ud83d\ude00\ud83d", "\uFFFD\uFFFD\U0001F600\uFFFD")]
+    public void Half_of_a_surrogate_pair_loads_as_with_the_original(string written, string expected) => Assert.Equal(
+        expected, Start("-config-file", Save("c.json", $"{{\"rpc_auth\":\"{written}\"}}")).Get(Settings.RpcAuth));
+
+    [Fact]
+    public void A_token_in_UTF_16_without_a_mark_is_refused() =>
+        Assert.EndsWith("save the file as UTF-8", RefusalOf("-rpc-auth-file", Save("token", "a\0b\0")), StringComparison.Ordinal);
+
     [Fact]
     public void Another_encoding_is_refused_by_a_check_and_warned_of_by_a_start()
     {
@@ -104,6 +114,9 @@ public sealed class ConfigMistakeTests : IDisposable
     [InlineData("{\u00ab", "line 1, column 2: this is a curly quote; JSON needs straight quotes")]
     [InlineData("{\u200b\"a\":1}", "line 1, column 2: this is an invisible character, perhaps pasted from a web page")]
     [InlineData("{\u3000\"a\":1}", "line 1, column 2: JSON does not allow this whitespace character")]
+    [InlineData("{\"a\":\"x\\ny\",\n\"b\":node}", "line 2, column 6: strings need double quotes")]
+    [InlineData("{\r\n\"a\":1.}", "line 2, column 7: the number lacks a digit")]
+    [InlineData("{\0}\0", "line 1, column 2: the file may be UTF-16 without a byte-order mark; save it as UTF-8")]
     [InlineData("\"a\": 1}", "line 1: the opening brace is missing")]
     [InlineData("[\"KEY\"]", "line 1: settings must be in braces; this looks like a keyring file")]
     public void A_slip_in_the_syntax_is_named_with_its_place(string json, string expected) =>
