@@ -13,11 +13,11 @@ internal sealed class ManifestTarget : FuzzTarget
 {
     public override IEnumerable<byte[]> Seeds()
     {
-        yield return FileManifest.Encode([(new("a", 1), new byte[32])]);
+        yield return [.. "serf-files-1\u0001a\u0001"u8, .. new byte[32]];
         yield return FileManifest.Encode(
-            [(new("app.tar.gz", FileManifest.PieceSize + 1), new byte[64]), (new("empty", 0), []), (new("b_1", 300), new byte[32])]);
+            [(new("app.tar.gz", FileManifest.PieceSize + 1, 0), new byte[64]), (new("empty", 0, 0), []), (new("b_1", 300, 0), new byte[32])]);
         yield return FileManifest.Encode([(new(".env", 1, FileModes.Private), new byte[32]), (new("-caf\u00e9 (1)@", 0, FileModes.All), [])]);
-        yield return FileManifest.Encode([.. Enumerable.Range(0, 64).Select(static index => (new ManifestEntry($"{index}", 0), Array.Empty<byte>()))]);
+        yield return FileManifest.Encode([.. Enumerable.Range(0, 64).Select(static index => (new ManifestEntry($"{index}", 0, 0), Array.Empty<byte>()))]);
     }
 
     public override void Run(ReadOnlySpan<byte> input)
@@ -44,6 +44,11 @@ internal sealed class ManifestTarget : FuzzTarget
             manifest.Files.TrueForAll(static file => Path.GetFileName(file.Name) == file.Name && !file.Name.Any(char.IsControl)
                 && file.Name is not ("" or "." or ".." or FileStore.ManifestName) && file.Mode is null or <= FileModes.All),
             "a name or a mode is unsafe");
-        Assert.Equal(manifest.Files, FileManifest.Read(FileManifest.Encode(files))!.Files);
+
+        // Version 1 has no modes, and is only read.
+        if (manifest.Files[0].Mode is not null)
+        {
+            Assert.Equal(manifest.Files, FileManifest.Read(FileManifest.Encode(files))!.Files);
+        }
     }
 }

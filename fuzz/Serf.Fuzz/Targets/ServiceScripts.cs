@@ -90,7 +90,7 @@ internal static class ServiceScripts
         byte[] offer = Packet(StatusIn(_set) with { Traits = VoterTraits.Fit | VoterTraits.HasForeignVotes });
         yield return [.. agreed, .. offer, .. Step(24, Bytes(new VotePullResponse(0, default, StatusIn(_set), votes.Written.ToArray())))];
 
-        byte[] third = [.. Alive("b", 3, 20), .. Packet(StatusIn(_set) with { Id = 9, ReadyEpoch = 0 }, "b")];
+        byte[] third = [.. Alive("b", 3, 24), .. Packet(StatusIn(_set) with { Id = 9, ReadyEpoch = 0 }, "b")];
         yield return [.. agreed, .. third, .. Step(2, [20]), .. agreed, .. third, .. grant, .. grant, .. Step(14, [10])];
         VoterStatus alone = StatusIn(new VoterSet(7, 1, [_self]));
         yield return [.. Packet(alone), .. Step(2, [40]), .. Packet(alone), .. Once(0, "k1")];
@@ -102,7 +102,7 @@ internal static class ServiceScripts
         yield return
         [
             .. agreed, .. Alive("b", 3, 12), .. Once(0, "k1"), .. Step(21, []), .. Step(18, "q"u8.ToArray()), .. Step(2, [60]),
-            .. Alive("b", 3, 20), .. Once(0, "k1"), .. grant, .. grant,
+            .. Alive("b", 3, 24), .. Once(0, "k1"), .. grant, .. grant,
         ];
     }
 
@@ -131,7 +131,7 @@ internal static class ServiceScripts
             foreach (byte isForwarded in (byte[])[0, 1])
             {
                 byte[] indirect = [(byte)SerfMessageType.Indirect, isForwarded, 1, (byte)'b', .. Bytes(request)];
-                yield return [.. Alive("b", 3, 20), .. sent, .. Step(0, [(byte)MessageType.User, .. indirect])];
+                yield return [.. Alive("b", 3, 24), .. sent, .. Step(0, [(byte)MessageType.User, .. indirect])];
             }
         }
     }

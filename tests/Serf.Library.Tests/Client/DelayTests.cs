@@ -2,7 +2,6 @@ using System;
 using System.Diagnostics;
 using System.Globalization;
 using System.IO;
-using System.Linq;
 using System.Threading.Tasks;
 using Serf.Library.Tests.Embedded;
 using Serf.Native;
@@ -78,7 +77,7 @@ public sealed class DelayTests : IAsyncDisposable
     [Fact]
     public async Task An_earlier_agent_gets_no_delayed_job()
     {
-        using RpcRelay relay = new((await StartAsync()).RpcAddress) { HiddenKey = "Delays" };
+        using RpcRelay relay = new((await StartAsync()).RpcAddress) { HiddenKey = "Keys" };
 
         await AssertUnsupportedAsync(await _agents.ConnectAsync(new() { Address = relay.Address }));
 

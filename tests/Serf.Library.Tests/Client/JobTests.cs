@@ -85,20 +85,6 @@ public sealed class JobTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task An_agent_that_would_not_create_the_queue_gets_no_job()
-    {
-        (AgentProcess agent, _) = await StartAsync("a");
-        using RpcRelay relay = new(agent.RpcAddress) { HiddenKey = "Declares" };
-        ISerfCluster client = await _fixture.ConnectAsync(new() { Address = relay.Address });
-
-        ClusterException error =
-            await Assert.ThrowsAsync<ClusterException>(() => client.SendJobAsync("q", "x").AsTask());
-
-        Assert.Equal(ClusterError.Unsupported, error.Error);
-        Assert.DoesNotContain("publish", relay.Requests, StringComparison.Ordinal);
-    }
-
-    [Fact]
     public async Task A_job_with_a_key_is_requested_again_if_its_answer_is_lost()
     {
         (AgentProcess agent, _) = await StartAsync("a");

@@ -30,7 +30,7 @@ internal sealed class SentFiles
         }
 
         Manifest = FileManifest.Read(FileManifest.Encode(Contents.ConvertAll(file =>
-            (new ManifestEntry(file.Name, file.Bytes.Length, seed % 2 == 0 ? FileModes.Private : null),
+            (new ManifestEntry(file.Name, file.Bytes.Length, FileModes.Private),
                 file.Bytes.Chunk(FileManifest.PieceSize).SelectMany(static piece => Hash(piece)).ToArray()))))!;
         Id = new(Hash(Manifest.Bytes));
     }

@@ -46,25 +46,16 @@ internal sealed class FileManifest
         && ByteText.ToBytes(name) is { Length: <= NameSizeMax } bytes && Utf8.IsValid(bytes)
         && !Array.Exists(name.ToCharArray(), static one => one == '/' || char.IsControl(one));
 
-    public static bool IsNameOfVersion1(string name) => name.Length is > 0 and <= NameSizeMax
-        && (char.IsAsciiLetterOrDigit(name[0]) || name[0] == '_')
-        && Array.TrueForAll(
-            name.ToCharArray(), static one => char.IsAsciiLetterOrDigit(one) || one is '.' or '_' or '+' or '~' or '-');
-
-    /// <param name="files">With modes for version 2, or all without for version 1.</param>
+    /// <param name="files">Each must have a mode.</param>
     public static byte[] Encode(List<(ManifestEntry File, byte[] Hashes)> files)
     {
         using ByteBuffer output = new();
-        output.Write(files is [{ File.Mode: not null }, ..] ? Version2 : Version1);
+        output.Write(Version2);
         foreach ((ManifestEntry file, byte[] hashes) in files)
         {
             Varint.WriteText(ByteText.ToBytes(file.Name), output);
             Varint.Write((ulong)file.Size, output);
-            if (file.Mode is { } mode)
-            {
-                Varint.Write(mode, output);
-            }
-
+            Varint.Write(file.Mode!.Value, output);
             output.Write(hashes);
         }
 
@@ -130,6 +121,11 @@ internal sealed class FileManifest
             ? $"{bytes / unit} {name}"
             : $"{bytes / unit}.{bytes * 10 / unit % 10} {name}";
     }
+
+    private static bool IsNameOfVersion1(string name) => name.Length is > 0 and <= NameSizeMax
+        && (char.IsAsciiLetterOrDigit(name[0]) || name[0] == '_')
+        && Array.TrueForAll(
+            name.ToCharArray(), static one => char.IsAsciiLetterOrDigit(one) || one is '.' or '_' or '+' or '~' or '-');
 }
 
 /// <summary>Where a piece belongs, and its hash.</summary>

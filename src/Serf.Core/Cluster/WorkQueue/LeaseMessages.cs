@@ -254,7 +254,7 @@ internal sealed record JobNotification(uint Name, ulong Time) : JobMessage
     }
 }
 
-/// <summary>Jobs that have ended.</summary>
+/// <summary>Jobs that have ended. Only release 1.24 sends it.</summary>
 /// <param name="Token">Echoed in the ack.</param>
 internal sealed record JobCompletions(ulong Token, List<JobCompletion> Completions) : JobMessage
 {

@@ -55,7 +55,7 @@ internal record struct EventRequest(
     /// <summary>Only with <see cref="IsJob"/>: the sender's W3C <c>traceparent</c>; empty for none.</summary>
     public ByteString Trace { get; set; }
 
-    /// <summary>See <see cref="EventOrder.Key"/>. Ask for <see cref="QueueList.TakesKeys"/> first.</summary>
+    /// <summary>See <see cref="EventOrder.Key"/>. Ask for <see cref="QueueList.IsCurrent"/> first.</summary>
     public ByteString Key { get; set; }
 
     /// <summary>What the node sends, once <see cref="Target"/> is part of the name.</summary>

@@ -22,9 +22,7 @@ internal sealed partial class RpcSession
         _agent.Jobs.PauseOf(_now),
         Queues.NotReadyReason)
     {
-        Declares = true,
-        TakesKeys = true,
-        TakesDelays = true,
+        IsCurrent = true,
         TakesWaits = _agent.JobEnds is not null,
         HasSuccessor = _agent.Jobs.HasSuccessor,
     });

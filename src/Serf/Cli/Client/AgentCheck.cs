@@ -37,7 +37,7 @@ internal static class AgentCheck
     {
         try
         {
-            return client.Queues().TakesKeys;
+            return client.Queues().IsCurrent;
         }
         catch (RpcClientException exception) when (exception.Message == RpcNames.UnsupportedCommand)
         {

@@ -119,14 +119,8 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
         }
         catch (RpcClientException exception) when (exception.Message == RpcNames.UnsupportedCommand)
         {
-            string command = _clear.Value ? "serf queue -clear" : "serf queue";
-            if (ClearsFailed)
-            {
-                command += " -state=failed";
-            }
-
             throw new CommandException(
-                $"Error: the agent does not support '{command}', because it is HashiCorp Serf or an older "
+                "Error: the agent does not support 'serf queue', because it is HashiCorp Serf or an older "
                 + "Serf.Native. Restart it with this release, or use -rpc-addr to ask another agent");
         }
     }

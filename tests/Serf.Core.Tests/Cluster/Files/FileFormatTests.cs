@@ -27,8 +27,6 @@ public sealed class FileFormatTests
         FilePiece[] pieces = [.. Enumerable.Range(0, 3).Select(manifest.PieceAt)];
         Assert.Equal([(0, 0L, 262144), (0, 262144L, 3), (2, 0L, 6)], pieces.Select(static piece => (piece.File, piece.Offset, piece.Size)));
         Assert.Equal("93becc6e9882211c3ec3708c95bcd69baab7bb59c7f4bc84ce637b88a534b783", Convert.ToHexStringLower(pieces[2].Hash.Span));
-        Assert.Equal(_version1, FileManifest.Encode([.. manifest.Files.Select((file, index) =>
-            (file, pieces.Where(piece => piece.File == index).SelectMany(static piece => piece.Hash.ToArray()).ToArray()))]));
     }
 
     [Fact]
@@ -189,6 +187,18 @@ public sealed class FileFormatTests
         Assert.Equal(400, ResultResponse.Read(answer.Written, out _, out _)!.Fetched);
     }
 
-    private static FileManifest? Manifest(params (string Name, long Size)[] files) => FileManifest.Read(FileManifest.Encode([.. files.Select(
-        static file => (new ManifestEntry(file.Name, file.Size), new byte[(file.Size + FileManifest.PieceSize - 1) / FileManifest.PieceSize * 32]))]));
+    // In version 1, which is no longer written.
+    private static FileManifest? Manifest(params (string Name, long Size)[] files)
+    {
+        using ByteBuffer bytes = new();
+        bytes.Write("serf-files-1"u8);
+        foreach ((string name, long size) in files)
+        {
+            Varint.WriteText(ByteString.FromText(name).Span, bytes);
+            Varint.Write((ulong)size, bytes);
+            bytes.Write(new byte[(size + FileManifest.PieceSize - 1) / FileManifest.PieceSize * FileManifest.HashSize]);
+        }
+
+        return FileManifest.Read(bytes.Written.ToArray());
+    }
 }

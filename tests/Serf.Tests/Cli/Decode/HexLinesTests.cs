@@ -43,7 +43,7 @@ public sealed class HexLinesTests
     [InlineData("0x0x81", "no hexadecimal digit at column 4: \"x\"")]
     [InlineData("x0b81", "no hexadecimal digit at column 1: \"x\"")]
     [InlineData("\u001b[2J", "no hexadecimal digit at column 1: \"\\x1b\"")]
-    [InlineData("\u00ff", "no hexadecimal digit at column 1: \"\\xff\"")]
+    [InlineData("\u00ff", "no hexadecimal digit at column 1: \"\uFFFD\"")]
     public void A_line_that_is_no_hexadecimal_is_told_and_the_next_goes_on(string line, string error)
     {
         string output = DecodeRun.Print(line + "\n" + Nack + "\n" + line);
@@ -125,15 +125,15 @@ public sealed class HexLinesTests
     {
         private long _left = size;
 
-        public override int Read(Span<byte> buffer)
+        public override int Read(byte[] buffer, int offset, int count)
         {
             if (_left == 0)
             {
-                return base.Read(buffer);
+                return base.Read(buffer, offset, count);
             }
 
-            int count = (int)Math.Min(buffer.Length, _left);
-            buffer[..count].Fill((byte)'0');
+            count = (int)Math.Min(count, _left);
+            buffer.AsSpan(offset, count).Fill((byte)'0');
             _left -= count;
             return count;
         }
