@@ -19,27 +19,19 @@ PEER ?= /usr/bin/serf
 PEERS ?= 100
 RELEASE ?=
 
-COMMIT_1.12.33 := 026319d8
-COMMIT_1.18.0 := bdf2613d
-COMMIT_1.19.0 := 864c7b32
-COMMIT_1.20.0 := 7cc76cd2
-COMMIT_1.21.0 := 08194e60
-COMMIT_1.22.0 := 6446ee8d
-COMMIT_1.23.0 := 4c4b6675
+# Today's program must pass the tests of the last release, and work beside it.
+LAST_RELEASE := 1.24.0
 COMMIT_1.24.0 := 79767d7f
-# The releases whose tests and samples must still pass, and those from which a cluster must upgrade.
-TESTED_RELEASES := 1.24.0
-LAST_RELEASE := $(lastword $(TESTED_RELEASES))
-ALL_RELEASES := $(TESTED_RELEASES)
-
-# $(call selected,RELEASES): those that RELEASE= names, as 1.20 or 1.20.0, or all of them.
-selected = $(if $(RELEASE),$(filter $(RELEASE) $(RELEASE).%,$(1)),$(1))
-check_release = $(if $(call selected,$(1)),,$(error RELEASE must be one of $(1)))
+# Beside this one, it must pause its work.
+OUTDATED_RELEASE := 1.23.0
+COMMIT_1.23.0 := 4c4b6675
+# The yardstick of `make compare`.
+COMMIT_1.22.0 := 6446ee8d
 
 # Runs a Python scenario in its own namespaces, where it finds harness.py.
 SCENARIO := PYTHONPATH='$(CURDIR)/tests/system' sh build/isolated.sh python3 -B
 
-.PHONY: sim simall simtrace simscale simfail campaign fuzz upgrade-test partition soak endure network outcomes \
+.PHONY: sim simall simtrace simscale simfail campaign fuzz upgrade-test stored-directory partition soak endure network outcomes \
   fleet-test setup-test service-test repeat-test ssh-test balancer eviction rolling containers bench compare crowd ssh ansible restart links \
   compat-test released-test released-build compat-libraries timed-test samples-test client-test prerequisites-blackbox \
   release-check
@@ -97,35 +89,34 @@ fuzz: prerequisites-test ## fuzz one target, or all in turn: TARGET= SECONDS=60 
 
 ##@ Real agents under faults; these take minutes, and most need root
 
-upgrade-test: prerequisites-partition $(addprefix artifacts/releases/,$(call selected,$(ALL_RELEASES))) $(if $(SERF_BINARY),,out/serf) ## upgrade busy clusters of earlier releases, and roll them back: RELEASE=1.20; needs the Git history
-	$(call check_release,$(ALL_RELEASES))
-	sh build/isolated.sh sh tests/system/upgrade/run.sh '$(or $(SERF_BINARY),out/serf)' $(filter artifacts/releases/%,$^)
+upgrade-test: prerequisites-partition artifacts/releases/$(LAST_RELEASE) artifacts/releases/$(OUTDATED_RELEASE) $(if $(SERF_BINARY),,out/serf) ## upgrade busy clusters of the last release, and roll them back; needs the Git history
+	sh build/isolated.sh sh tests/system/upgrade/run.sh '$(NATIVE)' $(filter artifacts/releases/%,$^)
+
+stored-directory: prerequisites-partition artifacts/releases/$(LAST_RELEASE) ## keep a data directory of the last release as a test
+	$(SCENARIO) tests/system/upgrade/directory.py artifacts/releases/$(LAST_RELEASE) \
+	  tests/Serf.Blackbox.Tests/Compatibility/StoredDirectories/$(LAST_RELEASE).tar.gz
 
 # Only the samples need the packages.
 comma := ,
 COMPAT_FILTER := $(subst *,,$(FILTER))
 COMPAT_PACKAGES := $(if $(filter samples,$(subst $(comma), ,$(or $(COMPAT_FILTER),samples))),packages)
 COMPAT := python3 -B tests/system/compat/run.py --program '$(NATIVE)' --only '$(COMPAT_FILTER)' \
-  --known $(foreach release,$(TESTED_RELEASES),$(release)=$(COMMIT_$(release)))
-built_tests = $(foreach release,$(1),artifacts/compat/$(release)/.built artifacts/compat/$(release)/.library)
-compat-test: $(call built_tests,$(call selected,$(TESTED_RELEASES))) compat-libraries $(COMPAT_PACKAGES) $(if $(SERF_BINARY),,out/serf) | prerequisites-blackbox ## run the tests and samples of earlier releases with the new program and packages: RELEASE=1.20 FILTER=InputTests,samples
-	$(call check_release,$(TESTED_RELEASES))
-	@$(COMPAT) --packages out/packages '$(VERSION)' --releases $(call selected,$(TESTED_RELEASES))
+  --release $(LAST_RELEASE) $(COMMIT_$(LAST_RELEASE))
+compat-test: released-build compat-libraries $(COMPAT_PACKAGES) $(if $(SERF_BINARY),,out/serf) | prerequisites-blackbox ## run the tests and samples of the last release with the new program and packages: FILTER=InputTests,samples
+	@$(COMPAT) --packages out/packages '$(VERSION)'
 
 released-test: released-build compat-libraries $(if $(SERF_BINARY),,out/serf) | prerequisites-blackbox ## run only those tests of the last release that have been changed or deleted since, as .ci/run does
 	@python3 -B tests/system/compat/test_changed.py
-	@$(COMPAT) --changed --releases $(LAST_RELEASE)
+	@python3 -B tests/system/compat/test_permitted.py
+	@$(COMPAT) --changed
 
-released-build: $(call built_tests,$(LAST_RELEASE))
+released-build: artifacts/compat/$(LAST_RELEASE)/.built artifacts/compat/$(LAST_RELEASE)/.library
 
 compat-libraries: prerequisites-test
 	dotnet build tests/Serf.Library.Tests $(QUIET)
 
-samples-test: packages ## build and run only the library's samples of those releases: RELEASE=1.20
-	$(call check_release,$(TESTED_RELEASES))
-	for commit in $(foreach release,$(call selected,$(TESTED_RELEASES)),$(COMMIT_$(release))); do \
-	  sh tests/system/packages/samples.sh out/packages '$(VERSION)' $$commit || exit 1; \
-	done
+samples-test: packages ## build and run only the library's samples of the last release
+	sh tests/system/packages/samples.sh out/packages '$(VERSION)' $(COMMIT_$(LAST_RELEASE))
 
 prerequisites-blackbox: prerequisites-test
 	@for tools in peer browser partition firewall shells recipes tools; do sh build/prerequisites.sh $$tools || exit 1; done

@@ -11,7 +11,6 @@ trap 'rm -rf "$tree"' EXIT
 trap 'exit 1' INT TERM
 sh build/checkout.sh "$commit" "$tree"
 echo "Building release $version. This takes a few minutes, once."
-# The number of release 1.12.33 came from the history, which an archive does not have.
 MAKEFLAGS='' make -s -C "$tree" out/serf VERSION="$version"
 mkdir -p "$(dirname "$program")"
 cp "$tree/out/serf" "$program.new"

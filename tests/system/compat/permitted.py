@@ -14,7 +14,6 @@ class ListError(Exception):
 @dataclass(frozen=True)
 class Permit:
     place: str
-    release: str
     name: str
     reason: str
 
@@ -27,7 +26,7 @@ def rows_of(page: Path) -> list[str]:
     return [line.split("|")[1].strip() for line in page.read_text().splitlines() if line.startswith("| ")]
 
 
-def read_permits(path: Path, releases: list[str], release_page: Path) -> list[Permit]:
+def read_permits(path: Path, last_release: str, release_page: Path) -> list[Permit]:
     rows = rows_of(release_page)
     permits = []
     reason = None
@@ -51,17 +50,15 @@ def read_permits(path: Path, releases: list[str], release_page: Path) -> list[Pe
             release, _, name = line.strip().partition(" ")
             if not reason:
                 raise ListError(f"{place}: no reason stands above this test")
-            if release not in releases:
-                raise ListError(f"{place}: '{release}' is none of the releases: {', '.join(releases)}")
-            permits.append(Permit(place, release, name.strip(), reason))
+            if release != last_release:
+                raise ListError(f"{place}: '{release}' is not the last release, {last_release}")
+            permits.append(Permit(place, name.strip(), reason))
     return permits
 
 
 def permits_of(suite: Suite, permits: list[Permit]) -> dict[Test, Permit]:
     found: dict[Test, Permit] = {}
     for permit in permits:
-        if permit.release != suite.release:
-            continue
         tests = [test for test in suite.tests if permit.covers(test)]
         if not tests:
             raise ListError(f"{permit.place}: release {suite.release} has no test {permit.name}")

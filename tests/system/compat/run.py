@@ -1,4 +1,4 @@
-"""Runs the end-to-end tests and the library's tests and samples of earlier releases against today's program and libraries.
+"""Runs the end-to-end tests and the library's tests and samples of the last release against today's program and libraries.
 
 See tests/README.md#released-tests.
 """
@@ -130,29 +130,27 @@ def changed_tests(suite: Suite) -> list[Test]:
 
 
 def check(arguments: argparse.Namespace, program: Path) -> int:
-    commits = dict(pair.split("=") for pair in arguments.known)
-    permits = read_permits(HERE / "permitted.txt", list(commits), RELEASE_PAGE)
-    suites = [Suite(release, WORK / release, program) for release in arguments.releases]
+    release, commit = arguments.release
+    permits = read_permits(HERE / "permitted.txt", release, RELEASE_PAGE)
+    suite = Suite(release, WORK / release, program)
     # After the listing, so that a test which cannot be loaded with today's libraries is not overlooked.
-    for release in arguments.releases:
-        replace_libraries(WORK / release, ROOT)
-    permitted = {suite: permits_of(suite, permits) for suite in suites}
+    replace_libraries(WORK / release, ROOT)
+    permitted = permits_of(suite, permits)
 
     parts = [part.strip() for part in arguments.only.split(",") if part.strip()]
     name_parts = [part for part in parts if part != "samples"]
     for part in name_parts:
-        if not any(part in test.name for suite in suites for test in suite.tests):
+        if not any(part in test.name for test in suite.tests):
             print(f"No test has '{part}' in its name.", file=sys.stderr)
             return 2
 
     report = Report()
-    for suite in suites:
-        tests = changed_tests(suite) if arguments.changed else suite.tests
-        tests = [test for test in tests if not parts or any(part in test.name for part in name_parts)]
-        if tests:
-            check_tests(suite, tests, permitted[suite], report)
-        if arguments.packages and (not parts or "samples" in parts):
-            check_samples(suite.release, commits[suite.release], arguments.packages, report)
+    tests = changed_tests(suite) if arguments.changed else suite.tests
+    tests = [test for test in tests if not parts or any(part in test.name for part in name_parts)]
+    if tests:
+        check_tests(suite, tests, permitted, report)
+    if arguments.packages and (not parts or "samples" in parts):
+        check_samples(release, commit, arguments.packages, report)
     report.finish()
     return 1 if report.failures else 0
 
@@ -162,8 +160,7 @@ def main() -> int:
     parser.add_argument("--program", required=True)
     parser.add_argument("--packages", nargs=2, metavar=("DIRECTORY", "VERSION"), help="builds the samples against these")
     parser.add_argument("--changed", action="store_true", help="only the tests that differ in today's tree")
-    parser.add_argument("--known", required=True, nargs="+", metavar="RELEASE=COMMIT", help="all releases with tests")
-    parser.add_argument("--releases", required=True, nargs="+", help="those to run, built by build.sh")
+    parser.add_argument("--release", required=True, nargs=2, metavar=("RELEASE", "COMMIT"), help="built by build.sh")
     parser.add_argument("--only", default="", help="parts of the names of tests, or `samples`, separated by commas")
     arguments = parser.parse_args()
     sys.stdout.reconfigure(line_buffering=True, errors="backslashreplace")

@@ -1,4 +1,4 @@
-"""delays.py OLD NEW: delayed jobs wait through an upgrade, a rollback and a second upgrade, and none runs early."""
+"""delays.py OLD NEW: each release runs the delayed jobs of the other, none early, and knows the keys of its jobs."""
 import json
 import sys
 import time
@@ -6,7 +6,6 @@ from pathlib import Path
 
 from cluster import Cluster, Node, Program
 from harness import Failure, kill, wait_for
-from names import expect_refusal
 
 HANDLER = """#!/bin/sh
 echo "$(cat) $SERF_SELF_NAME $(date +%s.%N)" >>"$(dirname "$0")/runs"
@@ -27,44 +26,42 @@ class Scenario:
         self.nodes = self.cluster.nodes
         # By payload, the time before which a job must not run.
         self.times: dict[str, float] = {}
+        self.flags: dict[str, list[str]] = {}
 
     def run(self) -> None:
         sender, worker, earlier = self.add_node(is_worker=False), self.add_node(), self.add_node()
-        self.replace(self.new, sender)
-        self.run_ordinary_job(sender, "first")
-        expect_refusal(sender, f"runs {self.old.release}", "event", "-delay=1s", "mail", "refused")
-
-        self.replace(self.new, worker)
-        self.run_ordinary_job(sender, "second")
-        self.send(sender, "mixed", 2)
-        self.await_run("mixed", worker)
-
-        # However slow the rollback is, this job is still open after it.
-        worker.run("queue", "-drain", "-wait")
-        self.send(sender, "overdue", 2)
-        self.send(sender, "later", 40)
+        self.await_workers(sender)
+        self.send(sender, "old", 15)
         self.send(sender, "distant", 90 * DAY)
-        self.await_jobs(earlier, 3)
-        self.replace(self.old, worker, sender)
+        self.cluster.replace(self.new, sender, worker)
+        self.expect_repeats(sender, "old", "distant")
 
-        # The earlier release passes the jobs on to a new member, and runs none, also after its time.
+        # Only a worker of one release takes jobs at a time.
+        earlier.run("queue", "-drain", "-wait")
+        self.await_run("old")
+        self.send(earlier, "to-new", 2)
+        self.await_run("to-new", worker)
+        self.cluster.replace(self.old, earlier)
+        worker.run("queue", "-drain", "-wait")
+        self.send(sender, "to-old", 2)
+        self.await_run("to-old", earlier)
+
+        self.send(sender, "rolled-back", 15)
+        self.cluster.replace(self.old, worker, sender)
+        self.expect_repeats(sender, *self.times)
+        self.await_run("rolled-back")
+
+        # Only a member that has never seen the new release is left, and is upgraded.
         newcomer = self.add_node()
-        self.await_jobs(newcomer, 3)
-        wait_for("a job is overdue", lambda: time.time() > self.times["overdue"] + 3)
-        self.run_ordinary_job(sender, "third")
-        self.expect_runs("first", "second", "mixed", "third")
-
-        # Only the member that has never seen the new release is left.
+        wait_for(f"{newcomer} has the distant job", lambda: queue_on(newcomer).get("delayed") == 1)
         for node in sender, worker, earlier:
             node.run("leave")
             wait_for(f"{node} ends", lambda: node.process.poll() is not None)
             self.nodes.remove(node)
-        self.replace(self.new, newcomer)
-        self.await_run("overdue", newcomer)
-        self.await_run("later", newcomer)
-        wait_for("only the distant job is left", lambda: queue_on(newcomer).get("delayed") == 1)
-        self.await_jobs(newcomer, 0)
-        self.expect_runs("first", "second", "mixed", "third", "overdue", "later")
+        self.cluster.replace(self.new, newcomer)
+        wait_for(f"{newcomer} still has it", lambda: queue_on(newcomer).get("delayed") == 1)
+        self.expect_repeats(newcomer, "distant")
+        self.expect_runs("old", "to-new", "to-old", "rolled-back")
 
     def add_node(self, is_worker: bool = True) -> Node:
         node = Node(self.root, len(self.nodes) + 1, self.old)
@@ -78,30 +75,24 @@ class Scenario:
         self.cluster.await_agreement()
         return node
 
-    def replace(self, program: Program, *nodes: Node) -> None:
-        for node in nodes:
-            node.stop()
-            node.install(program)
-            node.start()
-            self.cluster.await_agreement()
-
     def send(self, node: Node, payload: str, seconds: int) -> None:
         self.times[payload] = time.time() + seconds
-        result = node.attempt("event", f"-delay={seconds}s", "mail", payload)
-        if result.returncode != 0 or "never runs delayed jobs" not in result.stderr:
-            raise Failure(f"expected a success, with a warning about the earlier member: {result}")
+        self.flags[payload] = [f"-delay={seconds}s", f"-key={payload}"]
+        node.run("event", *self.flags[payload], "mail", payload)
 
-    def run_ordinary_job(self, node: Node, payload: str) -> None:
+    def expect_repeats(self, node: Node, *payloads: str) -> None:
+        for payload in payloads:
+            result = node.attempt("event", *self.flags[payload], "mail", payload)
+            if result.returncode != 0 or "Not sent again" not in result.stderr:
+                raise Failure(f"{node} does not know the job {payload} as a repeat: {result}")
+
+    def await_workers(self, node: Node) -> None:
         wait_for(f"{node} knows the workers", lambda: len(queue_on(node).get("workers", [])) == len(self.nodes) - 1)
-        node.run("event", "-wait=60s", "mail", payload)
 
-    def await_jobs(self, node: Node, count: int) -> None:
-        wait_for(f"{node} lists {count} waiting jobs", lambda: queue_on(node).get("waiting") == count)
-
-    def await_run(self, payload: str, node: Node) -> None:
+    def await_run(self, payload: str, node: Node | None = None) -> None:
         wait_for(f"the job {payload} runs", lambda: any(run[0] == payload for run in self.runs()), 120)
         _, name, when = next(run for run in self.runs() if run[0] == payload)
-        if name != node.name:
+        if node is not None and name != node.name:
             raise Failure(f"the job {payload} has run on {name}")
         if float(when) < self.times[payload]:
             raise Failure(f"the job {payload} has run {self.times[payload] - float(when):.3f} s early")
@@ -115,7 +106,7 @@ class Scenario:
 
 
 def queue_on(node: Node) -> dict:
-    # Release 1.18 does not record that members have retired. Its last node waits for them, and so exits with 1.
+    # A node that has not joined yet exits with 1.
     result = node.attempt("queue", "-format=json")
     if result.returncode != 0 and '"not_ready"' not in result.stdout:
         raise Failure(f"{node} does not list its queues: {result}")
@@ -125,9 +116,6 @@ def queue_on(node: Node) -> dict:
 
 def main() -> int:
     old, new = Program(sys.argv[1]), Program(sys.argv[2])
-    if not old.is_supported or old.runs_delayed_jobs:
-        return 0
-
     scenario = Scenario(old, new)
     try:
         scenario.run()
@@ -136,7 +124,7 @@ def main() -> int:
         return 1
     finally:
         kill(*scenario.nodes)
-    print("  it keeps delayed jobs, passes them on and runs none, and they run after the next upgrade")
+    print("  delayed jobs and keys cross the releases in both directions")
     return 0
 
 

@@ -15,15 +15,11 @@ def run(cluster: Cluster, old: Program) -> None:
     earlier.start()
     runner.join(earlier.run("invite"), "-ephemeral")
     runner.start()
-    is_refused = runner.attempt("invite", "-ephemeral", f"-rpc-addr={earlier.rpc_address}").returncode != 0
-    if is_refused == old.knows_lifetimes:
-        raise Failure("only an agent that ignores -ephemeral must refuse to make such a token")
+    runner.run("invite", "-ephemeral", f"-rpc-addr={earlier.rpc_address}")
 
     token = runner.run("invite")
     for node in first, runner:
         node.stop()
-        if not old.knows_lifetimes:
-            node.delete_later_settings()
         node.install(old)
         node.start()
     last.join(token)
@@ -33,9 +29,6 @@ def run(cluster: Cluster, old: Program) -> None:
 
 def main() -> int:
     old, new = Program(sys.argv[1]), Program(sys.argv[2])
-    if not old.is_supported:
-        return 0
-
     root = Path(f"{old.release}-invites").resolve()
     root.mkdir()
     cluster = Cluster(root, 4, new)

@@ -28,34 +28,29 @@ class Scenario:
         self.add_node(self.old)
         self.keep("v1")
         self.keep("v2")
-        self.replace(self.new, *self.nodes)
-        self.check_takeover("v2", "v1", "rollback")
+        self.cluster.replace(self.new, *self.nodes)
+        self.check_takeover("v2", "v1")
 
-        # This fills the table with what release 1.19 does not know: a deploy, and more than two versions.
+        # The new release adds a deploy, and further versions.
         self.deploy("a1")
         self.keep("v3")
         self.keep("v4")
-        self.replace(self.old, *self.nodes)
-        self.check_takeover("v4", "v3", "kept", "-rollback")
+        self.cluster.replace(self.old, *self.nodes)
+        self.check_takeover("v4", "v3")
 
-        if self.old.runs_deploys:
-            self.expect_deployed("a1")
-        else:
-            # Release 1.19 takes the details of a record for a filter, and advises this before another version.
-            self.call("kept", "-delete", "site")
+        self.expect_deployed("a1")
         self.keep("v5")
         self.keep("v6")
-        self.replace(self.new, *self.nodes)
-        self.check_takeover("v6", "v5", "rollback")
+        self.cluster.replace(self.new, *self.nodes)
+        self.check_takeover("v6", "v5")
 
-        # Release 1.19 has forgotten the deploy, and the next one replaces it.
         self.deploy("a2")
         wait_for("`serf kept` succeeds", lambda: self.nodes[0].attempt("kept").returncode == 0, 60)
 
-        # The manual's way needs no deletion: beside a member with 1.19, the new release writes no details.
-        self.replace(self.old, *self.nodes[1:])
+        # A new client signs an earlier version again, beside members that are rolled back.
+        self.cluster.replace(self.old, *self.nodes[1:])
         self.call("deploy", "site", "v5")
-        self.replace(self.old, self.nodes[0])
+        self.cluster.replace(self.old, self.nodes[0])
         self.expect_kept("v5", "v6")
         self.keep("v7")
         self.expect_kept("v7", "v5")
@@ -63,12 +58,12 @@ class Scenario:
         if len(deploys) != len(set(deploys)):
             raise Failure(f"a deploy has run twice: {deploys}")
 
-    def check_takeover(self, version: str, before: str, *rollback: str) -> None:
+    def check_takeover(self, version: str, before: str) -> None:
         """After a change of the release, the version is kept, a new node gets it, and the one before can return."""
         self.expect_kept(version, before)
         self.add_node(self.nodes[0].program, version)
         self.expect_kept(version, before)
-        self.call(*rollback, "site")
+        self.call("rollback", "site")
         self.note_run(before)
         self.expect_kept(before, version)
 
@@ -84,13 +79,6 @@ class Scenario:
         self.versions[node.name] = list(versions)
         node.start()
         self.cluster.await_agreement()
-
-    def replace(self, program: Program, *nodes: Node) -> None:
-        for node in nodes:
-            node.stop()
-            node.install(program)
-            node.start()
-            self.cluster.await_agreement()
 
     def call(self, command: str, *words: str) -> None:
         self.nodes[0].run(command, f"-sign={self.key}", *words)
@@ -133,9 +121,6 @@ class Scenario:
 
 def main() -> int:
     old, new = Program(sys.argv[1]), Program(sys.argv[2])
-    if not old.keeps_events:
-        return 0
-
     scenario = Scenario(old, new)
     try:
         scenario.run()

@@ -13,6 +13,7 @@ class Ledger:
         # A kind of work, its name and a node; for a job, no node.
         self._owed: set[tuple[str, str, str]] = set()
         self._contents: dict[str, str] = {}
+        self._times: dict[str, float] = {}
         self._calls: list[tuple[str, str, int]] = []
 
     def accept(self, kind: str, name: str, nodes: list[str]) -> None:
@@ -22,6 +23,10 @@ class Ledger:
 
     def note_content(self, name: str, digest: str) -> None:
         self._contents[name] = digest
+
+    def note_time(self, name: str, time: float) -> None:
+        """The job must not start before this time."""
+        self._times[name] = time
 
     def note_call(self, key: str, node: str, exit_code: int) -> None:
         with self._lock:
@@ -47,6 +52,8 @@ class Ledger:
                  for (kind, name, _), nodes in runs.items() if len(nodes) > 1]
         found += [f"file {name} has other content on {node}"
                   for kind, name, node, content in lines if kind == "file" and content != self._contents[name]]
+        found += [f"job {name} has run early on {node}"
+                  for kind, name, node, start in lines if kind == "job" and float(start) < self._times.get(name, 0)]
         winners = {(key, node) for key, node, exit_code in self._calls if exit_code == 0}
         ran = {(name, node) for kind, name, node, _ in lines if kind == "once"}
         found += [f"once {key} on {node}: the exit code does not say what ran" for key, node in sorted(winners ^ ran)]

@@ -23,29 +23,25 @@ class Scenario:
         for version in "v1", "v2", "v3":
             first.run(*self.deploy_app(version))
         kept = versions_on(first)
-        self.replace(self.new, first, second)
+        self.cluster.replace(self.new, first, second)
         expect(first, kept)
         first.run("rollback", f"-sign={self.key}", "app", "v1")
         self.expect_installed("v1")
 
-        # With their attempts, these are more than the 128 records that the earlier release reads.
+        # With their attempts, these are more than the 128 records of the table's first list.
         with ThreadPoolExecutor(4) as pool:
             list(pool.map(self.deploy_twice, range(59)))
         expect_refusal(first, "at most 60 names", "deploy", f"-sign={self.key}", "more", "v1", "--", "true")
         kept = versions_on(first)
-        last_two = {name: versions[:2] for name, versions in kept.items()}
 
         # New members fetch the table, and a member that is rolled back opens the new file.
         expect(self.add_node(self.new), kept)
-        expect(self.add_node(self.old), last_two, count=2)
+        expect(self.add_node(self.old), kept)
         self.expect_installed("v1")
-        self.replace(self.old, second, earlier)
-        expect(second, last_two, count=2)
-        expect(earlier, last_two, count=2)
+        self.cluster.replace(self.old, second, earlier)
+        expect(second, kept)
+        expect(earlier, kept)
 
-        # Release 1.20 runs a deploy without spare copies, but would hold one for other nodes.
-        if not self.old.limits_spare_copies:
-            expect_refusal(first, "needs release 1.21", *self.deploy_app("v4", "-spare-copies=false", "-tag=self=n1"))
         first.run(*self.deploy_app("v4", "-spare-copies=false"))
         self.expect_installed("v4")
         earlier.run("rollback", f"-sign={self.key}", "app")
@@ -68,13 +64,6 @@ class Scenario:
         self.cluster.await_agreement()
         return node
 
-    def replace(self, program: Program, *nodes: Node) -> None:
-        for node in nodes:
-            node.stop()
-            node.install(program)
-            node.start()
-            self.cluster.await_agreement()
-
     def deploy_app(self, version: str, *flags: str) -> list[str]:
         """Writes the file, and returns the words of the deploy."""
         path = self.root / "app.txt"
@@ -93,15 +82,15 @@ class Scenario:
             wait_for(f"{node} has app {version}", lambda: path.exists() and path.read_text() == version, 60)
 
 
-def versions_on(node: Node, count: int = 5) -> dict[str, list[tuple[str, str, int]]]:
+def versions_on(node: Node) -> dict[str, list[tuple[str, str, int]]]:
     names = json.loads(node.attempt("kept", "-format=json").stdout or '{"kept": []}')["kept"]
-    return {kept["name"]: [(one["version"], one["signer"], one["time"]) for one in kept["versions"][:count]]
+    return {kept["name"]: [(one["version"], one["signer"], one["time"]) for one in kept["versions"]]
             for kept in names}
 
 
-def expect(node: Node, versions: dict[str, list[tuple[str, str, int]]], count: int = 5) -> None:
+def expect(node: Node, versions: dict[str, list[tuple[str, str, int]]]) -> None:
     wait_for(f"{node} lists the versions of {len(versions)} names",
-             lambda: versions and versions_on(node, count) == versions, 60)
+             lambda: versions and versions_on(node) == versions, 60)
 
 
 def expect_refusal(node: Node, reason: str, *words: str) -> None:
@@ -112,9 +101,6 @@ def expect_refusal(node: Node, reason: str, *words: str) -> None:
 
 def main() -> int:
     old, new = Program(sys.argv[1]), Program(sys.argv[2])
-    if not old.runs_deploys:
-        return 0
-
     scenario = Scenario(old, new)
     try:
         scenario.run()

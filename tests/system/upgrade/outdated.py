@@ -1,16 +1,16 @@
-"""outdated.py OLD NEW: a member with release 1.12 blocks only if it has an event store, and until it is removed.
+"""outdated.py OLD NEW: a member before 1.24 pauses jobs and `serf once` if it has an event store, until it is removed.
 
-It also has the checks that scenario.py makes beside that release.
+A cluster of that release can be upgraded while all its nodes are stopped.
 """
 import sys
 import time
 from pathlib import Path
 
 from cluster import Cluster, Node, Program
-from harness import Failure, kill, wait_for
+from harness import Failure, attempt, kill, wait_for
 from ledger import Ledger
 
-WAY_OUT = "upgraded from Serf.Native 1.12, or stopped and removed with 'serf force-leave "
+WAY_OUT = "Upgrade through 1.24, or stop all nodes"
 
 
 def check_pause(node: Node, first: Node, ledger: Ledger) -> None:
@@ -36,8 +36,17 @@ def check_pause(node: Node, first: Node, ledger: Ledger) -> None:
 def check_targets(node: Node) -> None:
     """As beside HashiCorp Serf, no event is sent for some nodes only."""
     result = node.attempt("event", f"-node={node.name}", "probe")
-    if result.returncode != 1 or "1.18 or later" not in result.stdout + result.stderr:
+    if result.returncode != 1 or "1.24 or later" not in result.stdout + result.stderr:
         raise Failure(f"{node} does not refuse a target: {result}")
+
+
+def check_new_client(node: Node, new: Program) -> None:
+    """The new program sends the old agent nothing that it would misread."""
+    for words in ("event -key=k job x", "event -delay=1h job x", "queue -clear -state=delayed job",
+                  "event -batch=1 probe", "event -keep probe x", "run true"):
+        result = attempt(new.path, *words.split(), environment=node.environment())
+        if result.returncode != 1 or "needs an agent of Serf.Native 1.24" not in result.stderr:
+            raise Failure(f"`serf {words}` is not refused for {node}: {result}")
 
 
 def _names(member: Node, text: str) -> bool:
@@ -56,17 +65,17 @@ def _run_job(sender: Node, ledger: Ledger, name: str) -> None:
     wait_for(f"job {name} has run", lambda: not ledger.missing())
 
 
-def run(cluster: Cluster, new: Program, ledger: Ledger) -> None:
+def run_beside(cluster: Cluster, new: Program, ledger: Ledger) -> None:
     server, retired, client = cluster.nodes
     client.has_store = False
     cluster.set_up()
     cluster.await_agreement()
     server.run("once", "-of=2", "before", "--", "true")
     _run_job(server, ledger, "before")
-    server.stop()
-    server.install(new)
-    server.start()
-    cluster.await_agreement()
+    check_new_client(server, new)
+    cluster.replace(new, server)
+    check_pause(server, retired, ledger)
+    check_targets(server)
 
     # The remaining worker runs this one. It must not run again when that worker is gone with its store.
     _run_job(server, ledger, "between")
@@ -83,22 +92,44 @@ def run(cluster: Cluster, new: Program, ledger: Ledger) -> None:
         raise Failure("; ".join(findings))
 
 
+def run_stopped(cluster: Cluster, new: Program, ledger: Ledger) -> None:
+    cluster.set_up()
+    cluster.await_agreement()
+    first = cluster.nodes[0]
+    first.run("once", "-of=3", "before", "--", "true")
+    _run_job(first, ledger, "before")
+    for number in range(30):
+        first.run("event", "job", f"backlog-{number}")
+        ledger.accept("job", f"backlog-{number}", [""])
+    for node in cluster.nodes:
+        node.stop()
+        node.install(new)
+    for node in cluster.nodes:
+        node.launch()
+    wait_for("all nodes answer", lambda: all(node.answers() for node in cluster.nodes))
+    cluster.await_agreement()
+    _run_job(first, ledger, "after")
+    if first.attempt("once", "before", "--", "true").returncode != 3:
+        raise Failure("a key from before the upgrade is not taken")
+    if findings := ledger.findings():
+        raise Failure("; ".join(findings))
+
+
 def main() -> int:
     old, new = Program(sys.argv[1]), Program(sys.argv[2])
-    if old.is_supported:
-        return 0
-
-    root = Path(f"{old.release}-outdated").resolve()
-    root.mkdir()
-    cluster = Cluster(root, 3, old)
-    try:
-        run(cluster, new, Ledger(root / "ledger"))
-    except Failure as failure:
-        print("  FAILED:", failure)
-        return 1
-    finally:
-        kill(*cluster.nodes)
-    print("  a member with a store blocks until it is removed, and one without a store does not")
+    print(f"Release {old.release} and {new.release}:")
+    for scenario in run_beside, run_stopped:
+        root = Path(f"{old.release}-{scenario.__name__}").resolve()
+        root.mkdir()
+        cluster = Cluster(root, 3, old)
+        try:
+            scenario(cluster, new, Ledger(root / "ledger"))
+        except Failure as failure:
+            print("  FAILED:", failure)
+            return 1
+        finally:
+            kill(*cluster.nodes)
+    print("  a member with a store pauses the work until it is removed, and a stopped cluster upgrades directly")
     return 0
 
 

@@ -74,12 +74,9 @@ class Scenario:
         self.set_up()
         self.check_earlier_nodes()
         self.check_failed_upgrade()
-
-        # Release 1.18 has neither `serf install` nor -restart.
-        if self.old.knows_lifetimes:
-            self.check_earlier_client()
-            self.install(self.old, CHECK)
-            self.install(self.new)
+        self.check_earlier_client()
+        self.install(self.old, CHECK)
+        self.install(self.new)
 
     def set_up(self) -> None:
         signer = run(self.old.path, "keygen", f"-sign={self.key}").strip()
@@ -92,13 +89,11 @@ class Scenario:
         self.await_releases(self.old, self.old, self.old)
 
     def check_earlier_nodes(self) -> None:
-        self.expect(0, "3 of 3 nodes" if self.old.records_rollouts else "keep no record", self.new, CHECK, "true")
+        self.expect(0, "3 of 3 nodes", self.new, CHECK, "true")
         self.expect_counts("checks", [1, 1, 1])
         self.expect(0, "3 of 3 nodes", self.new, "-restart", RESTART)
         self.expect_counts("starts", [2, 2, 2])
         self.expect(1, "n2: failed: has not restarted", self.new, "-restart", "-check-timeout=2s", "true")
-        if not self.old.records_rollouts:
-            self.expect(1, "-reboot needs release 1.20", self.new, "-reboot", "true")
 
     def check_earlier_client(self) -> None:
         starts = self.counts("starts")
@@ -155,9 +150,6 @@ class Scenario:
 
 def main() -> int:
     old, new = Program(sys.argv[1]), Program(sys.argv[2])
-    if not old.is_supported:
-        return 0
-
     scenario = Scenario(old, new)
     try:
         scenario.run()

@@ -1,5 +1,5 @@
 #!/bin/sh
-# run.sh PROGRAM EARLIER...: runs the scenarios for each earlier program, as a user other than root.
+# run.sh PROGRAM LAST OUTDATED: runs the scenarios with the last release and an outdated one, as a user other than root.
 set -eu
 
 # That user may not be able to read the source tree.
@@ -7,7 +7,9 @@ work=$(mktemp -d)
 here=$(dirname "$0")
 cp "$here"/*.py "$here/../harness.py" "$work"
 cp "$1" "$work/new"
-shift
+cp "$2" "$work/old"
+cp "$3" "$work/outdated"
+chmod a+rx "$work"/*
 
 user=
 if [ "$(id -u)" = 0 ]; then
@@ -21,19 +23,15 @@ if [ "$(id -u)" = 0 ]; then
 fi
 
 status=0
-for earlier; do
-    rm -f "$work/old"
-    cp "$earlier" "$work/old"
-    chmod a+rx "$work"/*
-    for script in scenario.py invites.py kept.py names.py outdated.py delays.py; do
-        # Unquoted on purpose, for word splitting.
-        (cd "$work" && HOME=$work $user python3 -Bu $script old new) || status=1
-    done
-
-    # `serf install` looks for this directory.
-    (cd "$work" && HOME=$work unshare --mount sh -c 'mount -t tmpfs none /run && mkdir -p /run/systemd/system && exec "$@"' \
-        sh $user python3 -Bu rollouts.py old new) || status=1
+for script in scenario.py invites.py kept.py names.py delays.py; do
+    # Unquoted on purpose, for word splitting.
+    (cd "$work" && HOME=$work $user python3 -Bu $script old new) || status=1
 done
+
+# `serf install` looks for this directory.
+(cd "$work" && HOME=$work unshare --mount sh -c 'mount -t tmpfs none /run && mkdir -p /run/systemd/system && exec "$@"' \
+    sh $user python3 -Bu rollouts.py old new) || status=1
+(cd "$work" && HOME=$work $user python3 -Bu outdated.py outdated new) || status=1
 
 if [ $status = 0 ]; then
     rm -rf "$work"

@@ -9,7 +9,6 @@ from pathlib import Path
 from cluster import Cluster, Node, Program
 from harness import Failure, holds_within, kill, wait_for
 from ledger import Ledger
-from outdated import check_pause, check_targets
 from workload import Workload
 
 NODE_COUNT = 4
@@ -33,14 +32,14 @@ class Scenario:
         try:
             self.cluster.set_up()
             self.check_service()
-            for node in self.nodes:
-                self.workload.expect_files(node, self.old.is_supported)
             self.workload.start()
             self.replace_all("upgrade", self.nodes, self.new)
             self.replace_all("rollback of most nodes", self.nodes[1:], self.old)
             self.replace_all("second upgrade", self.nodes[1:], self.new)
             self.replace_all("rollback", self.nodes, self.old)
             self.workload.stop()
+            if not (self.ledger.accepted["delayed"] and self.ledger.accepted["keyed"]):
+                raise Failure("no delayed job or no keyed job was accepted")
             return self.await_work() + self.ledger.findings()
         except Failure as failure:
             return [str(failure), *self.ledger.findings()]
@@ -54,62 +53,31 @@ class Scenario:
             self.replace(node, program)
             self.check_service()
         self.workload.repeat_keys()
+        self.workload.repeat_keyed_jobs()
         print(f"  {title}: {time.monotonic() - start:.0f} s; so far accepted {dict(self.ledger.accepted)}")
 
     def replace(self, node: Node, program: Program) -> None:
-        is_rollback = program is self.old
-        if is_rollback:
-            # The manual does not promise it the files that are sent until it is back.
-            self.workload.expect_files(node, False)
-            wait_for(f"{node.name} has its files",
-                     lambda: not any(kind == "file" and name == node.name for kind, _, name in self.ledger.missing()))
-
         for _ in range(BACKLOG):
             self.workload.send_job(node)
         node.install(program)
         node.stop()
-        if not is_rollback:
-            self.workload.expect_files(node, True)
-        elif not program.is_supported:
-            node.delete_files_and_output()
 
         # It must fetch what it misses now.
         for other in self.nodes:
             if other is not node and not (self.workload.send_event(other) and self.workload.send_job(other)):
                 raise Failure(f"{other.name} refuses work while {node.name} is down")
-        if not is_rollback and not self.old.is_supported:
-            # Its leave does not say whether it returns, so the upgraded nodes go on waiting for it.
-            for other in self.nodes:
-                if other is not node and other.program is self.new:
-                    check_pause(other, node, self.ledger)
         time.sleep(1)
         node.start()
         self.cluster.await_agreement()
-        self.workload.expect_files(node, program.is_supported)
 
     def check_service(self) -> None:
-        """Releases that share work do all that the older one can do."""
+        """Mixed releases do all that the older one can do."""
         self.cluster.await_agreement()
-        outdated = [node for node in self.nodes if not node.program.is_supported]
-        if 0 < len(outdated) < NODE_COUNT:
-            self.check_beside(outdated)
-            return
-
         for node in self.nodes:
             node.run("event", "-coalesce=false", "-wait=30s", f"-expect={NODE_COUNT}", "probe", node.name)
-            if not outdated and not self.workload.send_file(node):
+            if not self.workload.send_file(node):
                 raise Failure(f"{node.name} refuses a file")
         wait_for("a new key of `serf once` runs", self.workload.race, 30)
-
-    def check_beside(self, outdated: list[Node]) -> None:
-        """The upgraded nodes wait for those with release 1.12, which go on deciding keys if they are a majority."""
-        upgraded = [node for node in self.nodes if node not in outdated]
-        for node in upgraded:
-            check_pause(node, outdated[0], self.ledger)
-            check_targets(node)
-            node.run("event", "-coalesce=false", "-wait=30s", f"-expect={len(upgraded)}", "probe", node.name)
-        if len(outdated) > NODE_COUNT / 2:
-            wait_for("a new key of `serf once` runs", self.workload.race, 30)
 
     def await_work(self) -> list[str]:
         """Returns the accepted work that does not run."""

@@ -1,12 +1,14 @@
-"""Users who send events, jobs and files and call `serf once` all the time, also on a node that is restarting."""
+"""Users who send events, files and all kinds of jobs and call `serf once` all the time, also on a restarting node."""
 import hashlib
 import itertools
 import os
 import random
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 from cluster import Cluster, Node
+from harness import Failure
 from ledger import Ledger
 
 
@@ -17,28 +19,20 @@ class Workload:
         self._ledger = ledger
         self._numbers = itertools.count(1)
         self._keys: list[str] = []
+        self._keyed_jobs: list[str] = []
         self._ended = threading.Event()
-        self._files_lock = threading.Lock()
-        self._file_takers: set[str] = set()
-        self._pool = ThreadPoolExecutor()
+        self._pool = ThreadPoolExecutor(8)
         self._users = []
 
     def start(self) -> None:
-        tasks = [(self.send_event, 0.1), (self.send_job, 0.25), (self.send_file, 0.7), (self._call_once, 0.3)]
+        tasks = [(self.send_event, 0.1), (self.send_job, 0.4), (self._send_delayed_job, 1), (self._send_keyed_job, 1),
+                 (self.send_file, 0.7), (self._call_once, 0.3)]
         self._users = [self._pool.submit(self._repeat, task, pause) for task, pause in tasks]
 
     def stop(self) -> None:
         self._ended.set()
         for user in self._users:
             user.result()
-
-    def expect_files(self, node: Node, is_expected: bool) -> None:
-        """Whether the node must get the files that are sent from now on."""
-        with self._files_lock:
-            if is_expected:
-                self._file_takers.add(node.name)
-            else:
-                self._file_takers.discard(node.name)
 
     def send_event(self, node: Node) -> bool:
         return self._send(node, "event", self._name(node), [one.name for one in self._nodes])
@@ -51,8 +45,7 @@ class Workload:
         path = self._cluster.root / f"{name}.bin"
         path.write_bytes(content)
         self._ledger.note_content(name, hashlib.sha256(content).hexdigest())
-        with self._files_lock:
-            is_accepted = self._send(node, "file", name, list(self._file_takers), f"-file={path}")
+        is_accepted = self._send(node, "file", name, [one.name for one in self._nodes], f"-file={path}")
         path.unlink()
         return is_accepted
 
@@ -68,6 +61,28 @@ class Workload:
         """Calls each key so far again, which must still be taken."""
         for key in list(self._keys):
             self._once(random.choice(self._nodes), key)
+
+    def repeat_keyed_jobs(self) -> None:
+        """Sends each keyed job again, through any node. The agent must know it as a repeat."""
+        for name in list(self._keyed_jobs):
+            node = random.choice(self._nodes)
+            result = node.attempt("event", f"-key={name}", "job", name)
+            if result.returncode != 0 or "Not sent again" not in result.stderr:
+                raise Failure(f"{node} does not know the job {name} as a repeat: {result}")
+
+    def _send_delayed_job(self, node: Node) -> None:
+        name, seconds = self._name(node), random.randint(1, 20)
+        self._ledger.note_time(name, time.time() + seconds)
+        if self._send(node, "job", name, [""], f"-delay={seconds}s"):
+            self._ledger.accept("delayed", name, [])
+
+    def _send_keyed_job(self, node: Node) -> None:
+        name = self._name(node)
+        if self._send(node, "job", name, [""], f"-key={name}"):
+            self._ledger.accept("keyed", name, [])
+            # Until then, the other nodes may not have it.
+            time.sleep(1)
+            self._keyed_jobs.append(name)
 
     def _call_once(self, node: Node) -> None:
         self.race()
