@@ -74,10 +74,12 @@ public sealed class StoredDirectoryTests : BlackboxTest
 
     private void AssertJobs(Agent agent, Version release)
     {
-        List<string> expected = ["mail bad", "mail slow", "mail waiting"];
+        List<string> expected = ["mail slow", "mail waiting"];
+
+        // Release 1.12 has no list of failed jobs.
         if (release >= new Version(1, 18))
         {
-            expected.Add("mail attached attachment");
+            expected.AddRange("mail bad", "mail attached attachment");
             Assert.Equal(1, CountOf(agent, "mail", "failed"));
             agent.Run("queue", "-retry-failed", "mail");
         }

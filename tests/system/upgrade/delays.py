@@ -60,6 +60,9 @@ class Scenario:
             self.nodes.remove(node)
         self.cluster.replace(self.new, newcomer)
         wait_for(f"{newcomer} still has it", lambda: queue_on(newcomer).get("delayed") == 1)
+
+        # A node that has restarted alone takes no delay, but it finds an open job without one.
+        self.flags["distant"] = ["-key=distant"]
         self.expect_repeats(newcomer, "distant")
         self.expect_runs("old", "to-new", "to-old", "rolled-back")
 

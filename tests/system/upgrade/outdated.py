@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 
 from cluster import Cluster, Node, Program
-from harness import Failure, attempt, kill, wait_for
+from harness import Failure, attempt, kill, run, wait_for
 from ledger import Ledger
 
 WAY_OUT = "Upgrade through 1.24, or stop all nodes"
@@ -42,8 +42,9 @@ def check_targets(node: Node) -> None:
 
 def check_new_client(node: Node, new: Program) -> None:
     """The new program sends the old agent nothing that it would misread."""
+    run(new.path, "keygen", "-sign=anna")
     for words in ("event -key=k job x", "event -delay=1h job x", "queue -clear -state=delayed job",
-                  "event -batch=1 probe", "event -keep probe x", "run true"):
+                  "event -batch=1 probe", "event -keep probe x", "run -sign=anna true", "deploy -sign=anna app v1 -- true"):
         result = attempt(new.path, *words.split(), environment=node.environment())
         if result.returncode != 1 or "needs an agent of Serf.Native 1.24" not in result.stderr:
             raise Failure(f"`serf {words}` is not refused for {node}: {result}")
@@ -66,7 +67,7 @@ def _run_job(sender: Node, ledger: Ledger, name: str) -> None:
 
 
 def run_beside(cluster: Cluster, new: Program, ledger: Ledger) -> None:
-    server, retired, client = cluster.nodes
+    server, stopped, client = cluster.nodes
     client.has_store = False
     cluster.set_up()
     cluster.await_agreement()
@@ -74,16 +75,16 @@ def run_beside(cluster: Cluster, new: Program, ledger: Ledger) -> None:
     _run_job(server, ledger, "before")
     check_new_client(server, new)
     cluster.replace(new, server)
-    check_pause(server, retired, ledger)
+    wait_for(f"{server} pauses", lambda: _names(stopped, server.run("queue")))
+    _expect_refusal(stopped, server, "once", "refused", "--", "false")
     check_targets(server)
 
     # The remaining worker runs this one. It must not run again when that worker is gone with its store.
     _run_job(server, ledger, "between")
-    retired.run("leave")
-    retired.process.wait(90)
-    check_pause(server, retired, ledger)
+    stopped.stop()
+    check_pause(server, stopped, ledger)
 
-    server.run("force-leave", retired.name)
+    server.run("force-leave", stopped.name)
     _run_job(client, ledger, "after")
     server.run("once", "-of=1", "after", "--", "true")
     if server.attempt("once", "-of=1", "before", "--", "true").returncode != 3:
