@@ -67,14 +67,14 @@ def _run_job(sender: Node, ledger: Ledger, name: str) -> None:
 
 
 def run_beside(cluster: Cluster, new: Program, ledger: Ledger) -> None:
-    server, stopped, client = cluster.nodes
+    server, second, stopped, client = cluster.nodes
     client.has_store = False
     cluster.set_up()
     cluster.await_agreement()
-    server.run("once", "-of=2", "before", "--", "true")
+    server.run("once", "-of=3", "before", "--", "true")
     _run_job(server, ledger, "before")
     check_new_client(server, new)
-    cluster.replace(new, server)
+    cluster.replace(new, server, second)
     wait_for(f"{server} pauses", lambda: _names(stopped, server.run("queue")))
     _expect_refusal(stopped, server, "once", "refused", "--", "false")
     check_targets(server)
@@ -86,8 +86,8 @@ def run_beside(cluster: Cluster, new: Program, ledger: Ledger) -> None:
 
     server.run("force-leave", stopped.name)
     _run_job(client, ledger, "after")
-    server.run("once", "-of=1", "after", "--", "true")
-    if server.attempt("once", "-of=1", "before", "--", "true").returncode != 3:
+    server.run("once", "after", "--", "true")
+    if server.attempt("once", "before", "--", "true").returncode != 3:
         raise Failure("a key from before the upgrade is not taken")
     if findings := ledger.findings():
         raise Failure("; ".join(findings))
@@ -122,7 +122,7 @@ def main() -> int:
     for scenario in run_beside, run_stopped:
         root = Path(f"{old.release}-{scenario.__name__}").resolve()
         root.mkdir()
-        cluster = Cluster(root, 3, old)
+        cluster = Cluster(root, 4, old)
         try:
             scenario(cluster, new, Ledger(root / "ledger"))
         except Failure as failure:
