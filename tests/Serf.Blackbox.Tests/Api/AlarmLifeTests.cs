@@ -163,7 +163,7 @@ public sealed class AlarmLifeTests : DeployCluster
 
     private static string Get(Machine server, string path)
     {
-        using HttpPort port = new(server.Address);
+        using HttpPort port = server.SignIn();
         return port.Get(path).Body;
     }
 

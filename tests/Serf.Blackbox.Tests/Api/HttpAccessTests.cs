@@ -18,7 +18,7 @@ public sealed class HttpAccessTests : InviteTest
         Machine web = Server();
         web.Run("run", Sign, "-n", "echo swordfish");
         using HttpPort user = new(web.Address);
-        using HttpPort admin = new(web.Address, TokenOf(web));
+        using HttpPort admin = web.SignIn();
         string command = IdIn(Array.Find(
             admin.Get("/v1/history").Body.Split('\n'), line => line.Contains("is_command", StringComparison.Ordinal))!);
 

@@ -77,7 +77,7 @@ public sealed class DeployGuardTests : DeployCluster
         Machine web = Prepare("web", Web, $"-event-handler=user={Recorder("seen")}");
         Write("web/http.json", $$"""{"http_addr": "{{web.Address}}:{{HttpPort.Port}}"}""");
         Boot(web);
-        HttpPort port = Keep(new HttpPort(web.Address)).Follow("/v1/events?type=user&files=true");
+        HttpPort port = Keep(web.SignIn()).Follow("/v1/events?type=user&files=true");
         Ship(web, "v1");
         string fault = Write("fail-web-v2", "");
         string id = Regex.Match(Try(web, "v2").Error, @"Command (\S+)").Groups[1].Value;

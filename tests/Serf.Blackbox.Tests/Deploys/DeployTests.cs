@@ -78,7 +78,7 @@ public sealed class DeployTests : DeployCluster
         Assert.Equal(
             ["failed anna 1", "kept anna 0"], versions.Select(one => $"{one!["state"]} {one["signer"]} {one["node_count"]}"));
         Assert.All(versions, one => Assert.InRange((long)one!["time"]!, start, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
-        using HttpPort port = new(web1.Address);
+        using HttpPort port = web1.SignIn();
         Assert.Equal(listed.ToJsonString(), JsonNode.Parse(port.Get("/v1/kept").Body)!.ToJsonString());
         AwaitMatch(web1, 0, "rollout deploy app latest, .*signed by anna, on web1, web2, .*: failed", "history");
     }

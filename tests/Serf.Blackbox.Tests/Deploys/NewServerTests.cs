@@ -94,7 +94,7 @@ public sealed class NewServerTests : DeployCluster
     {
         Machine balancer = Server("lb");
         Machine web1 = Server("web1", Web, "-ephemeral");
-        Ship(web1, "v1");
+        Ship(web1, "v1", "-spare-copies");
         Ship(web1, "v2");
         Eventually.True("lb has both versions", Patience, () => ArchivesOf(balancer).Order().SequenceEqual(["v1", "v2"]));
 

@@ -27,7 +27,7 @@ public sealed partial class CommandExampleTests : BlackboxTest
         key=$(serf keygen)
         start() {
             echo "[\"$key\"]" > $1.keyring
-            serf agent -node=$1 -tag=role=$2 -bind=$3 -rpc-addr=$3:7373 -retry-join=127.0.0.1 \
+            serf agent -node=$1 -tag=role=$2 -bind=$3 -rpc-addr=$3:7373 -http-addr=$3:7374 -retry-join=127.0.0.1 \
                 -config-file=signers.json -keyring-file=$1.keyring -event-store=$1.store \
                 -event-handler=user:purge=./purge.sh -event-handler=user:import,user:reindex,user:log-level=cat \
                 -event-handler=one:resize,one:remind=cat -event-handler='query:load=echo 0.25' > $1.log 2>&1 &

@@ -66,7 +66,7 @@ public sealed class DefaultAgentTests : BlackboxTest
     }
 
     [Fact]
-    public void A_start_warns_of_an_HTTP_port_that_defeats_the_socket_and_of_variables()
+    public void A_start_warns_of_variables()
     {
         Require.Isolation("ip");
         Servers servers = Keep(new Servers(Folder, 1));

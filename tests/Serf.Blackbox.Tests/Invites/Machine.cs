@@ -64,6 +64,9 @@ public sealed class Machine(string name, string folder, string address) : IDispo
     /// <returns>The token.</returns>
     public string Invite(params string[] flags) => Run(["invite", .. flags]).TrimEnd('\n');
 
+    /// <summary>A client of the HTTP port that has its token.</summary>
+    public HttpPort SignIn() => new(address, Run("dashboard").Trim().Split("#token=")[1]);
+
     public CliResult Cli(params string[] arguments) => CliResult.Of(
         Binaries.Ours, new Dictionary<string, string> { ["SERF_RPC_ADDR"] = $"unix://{Socket}" }, arguments, Patience);
 

@@ -57,6 +57,19 @@ public sealed partial class FakeSshTests : CommandCluster
     }
 
     [Fact]
+    public void The_address_of_the_dashboard_is_that_of_a_tunnel_whose_command_is_named()
+    {
+        string address = NextAddress();
+        Agent served = Keep(new Agent(Binaries.Ours, "served", address, [HttpPort.Flag(address)])).Started();
+        Write("login", $"export SERF_RPC_ADDR={served.Rpc}");
+
+        CliResult result = Remote("dashboard");
+
+        Assert.Equal(served.Run("dashboard").Replace(address, "127.0.0.1", StringComparison.Ordinal), result.Output);
+        Assert.Contains($"ssh -fN -L {HttpPort.Port}:{address}:{HttpPort.Port} ", result.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Commands_of_several_steps_log_in_once()
     {
         string sign = $"-sign={PathOf("anna")}";

@@ -144,7 +144,7 @@ said 'apt-get'
 say "Open the dashboard"
 step dashboard
 locally 'it opens on the workstation' 'curl -fsS http://127.0.0.1:7374/ | grep -i "<title>"'
-locally 'its data needs the token' 'curl -fsS http://127.0.0.1:7374/v1/history 2>&1 | grep "error: 401"'
+locally 'its data needs the token' 'curl -sS http://127.0.0.1:7374/v1/history | grep "serf dashboard"'
 locally 'the printed address has it' \
     'curl -fsS --oauth2-bearer "$(serf dashboard | cut -d= -f2)" http://127.0.0.1:7374/v1/history | grep apt-get'
 
