@@ -54,8 +54,26 @@ public sealed class JobOptions
     /// <summary>How often a failed job runs again: 0 to 10,000. Null for the agent's <c>handler_retries</c>.</summary>
     public int? Retries { get; set; }
 
+    /// <summary>
+    /// The pauses between the retries of a job. With them, failures never pause the handler itself. Null for pauses from
+    /// a second to a minute.
+    /// </summary>
+    public JobBackoff? Backoff { get; set; }
+
     /// <summary>After this time a run is canceled, and fails. Null for the agent's <c>handler_timeout</c>.</summary>
     public TimeSpan? Timeout { get; set; }
+}
+
+/// <summary>Pauses between the retries of a job, which double from the first to the longest.</summary>
+/// <param name="first">At least one second.</param>
+/// <param name="max">At most 100 days.</param>
+public sealed class JobBackoff(TimeSpan first, TimeSpan max)
+{
+    /// <summary>The pause before the first retry.</summary>
+    public TimeSpan First { get; } = first;
+
+    /// <summary>The longest pause.</summary>
+    public TimeSpan Max { get; } = max;
 }
 
 /// <summary>Options of a job that is sent.</summary>

@@ -97,12 +97,19 @@ internal sealed partial class ClusterFront
                 nameof(options), timeout, "The timeout must be above 0, and at most a year.");
         }
 
+        if (options.Backoff is { } backoff && !new RetryBackoff(backoff.First, backoff.Max).IsValid)
+        {
+            throw new ArgumentOutOfRangeException(nameof(options), $"The backoff needs {RetryBackoff.Rule}.");
+        }
+
         return new()
         {
             Name = CallArguments.Name(queue),
             Handler = label[..Math.Min(label.Length, WorkRequest.HandlerLengthMax)],
             Concurrency = options.Concurrency,
             AttemptCount = options.Retries + 1 ?? 0,
+            BackoffFirst = options.Backoff?.First ?? TimeSpan.Zero,
+            BackoffMax = options.Backoff?.Max ?? TimeSpan.Zero,
             Timeout = options.Timeout ?? TimeSpan.Zero,
         };
     }

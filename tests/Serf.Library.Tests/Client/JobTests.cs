@@ -33,6 +33,24 @@ public sealed class JobTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _fixture.DisposeAsync();
 
     [Fact]
+    public async Task A_backoff_delays_the_failed_job_and_not_its_handler()
+    {
+        (AgentProcess agent, ISerfCluster client) = await StartAsync("a");
+        JobOptions options = new() { Retries = 5, Backoff = new(TimeSpan.FromHours(2), TimeSpan.FromHours(6)) };
+        await client.HandleJobsAsync("q", static (job, _) => job.Payload.IsEmpty ? default : throw new TimeoutException(), options);
+        for (int number = 0; number < 20; number++)
+        {
+            await client.SendJobAsync("q", $"{number}");
+        }
+
+        Assert.Equal(JobStatus.Succeeded, (await ResultAsync(client, await client.SendJobAsync("q", ""))).Status);
+
+        Assert.Matches(@"20 \(next in (2h0m|1h59m)\)", await agent.SucceedAsync("queue"));
+        options.Backoff = new(TimeSpan.FromHours(6), TimeSpan.FromHours(2));
+        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(async () => await client.HandleJobsAsync("r", _held.HandleAsync, options));
+    }
+
+    [Fact]
     public async Task Each_job_runs_once_on_one_instance_within_its_concurrency()
     {
         (AgentProcess agent, ISerfCluster first) = await StartAsync("a");

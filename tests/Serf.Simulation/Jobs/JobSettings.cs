@@ -18,6 +18,7 @@ internal sealed class JobSettings
     private readonly int[] _versions;
 
     private readonly int _concurrency;
+    private readonly string _backoff;
 
     public JobSettings(Machine machine, JobWorldOptions options)
     {
@@ -36,6 +37,8 @@ internal sealed class JobSettings
             machine.HasPersistentHandlers = machine.Slot % 3 == 1;
         }
 
+        int seconds = machine.Slot % 4 == 3 ? 0 : options.BackoffSeconds;
+        _backoff = seconds == 0 ? "" : $",backoff:{seconds}s-70s";
         AwaitsHandlers = options.HasLateWorkers;
     }
 
@@ -91,7 +94,7 @@ internal sealed class JobSettings
         List<string> handlers = [];
         for (int index = IsHandlerRemoved ? 1 : 0; index < _versions.Length && !AwaitsHandlers; index++)
         {
-            handlers.Add($"one:{SimJob.Name},concurrency:{_concurrency}=work{index} {_versions[index]}");
+            handlers.Add($"one:{SimJob.Name},concurrency:{_concurrency}{_backoff}=work{index} {_versions[index]}");
         }
 
         if (!handlers.SequenceEqual(_machine.Handlers))

@@ -13,25 +13,28 @@ namespace Serf.Cluster.Handlers;
 /// <param name="Concurrency">How many jobs run at once on this node; null for one.</param>
 /// <param name="Prefetch">How many events or jobs a persistent handler gets at once; null for one.</param>
 /// <param name="Fatal">The exit code by which the handler says that no retry can help; null for none.</param>
+/// <param name="Backoff">Null for the usual pauses, with which a worker also backs off from its queue.</param>
 internal readonly record struct HandlerOptions(
-    TimeSpan? Timeout = null, int? Retries = null, int? Concurrency = null, int? Prefetch = null, int? Fatal = null)
+    TimeSpan? Timeout = null, int? Retries = null, int? Concurrency = null, int? Prefetch = null, int? Fatal = null,
+    RetryBackoff? Backoff = null)
 {
     public const string TimeoutWord = "timeout";
     public const string RetriesWord = "retries";
     public const string ConcurrencyWord = "concurrency";
     public const string PrefetchWord = "prefetch";
     public const string FatalWord = "fatal";
+    public const string BackoffWord = "backoff";
 
     public const int RetryCountMax = 10_000;
 
     /// <summary>Whether a word among the filters is an option, valid or not.</summary>
     public static bool IsOption(string word) =>
-        word.Split(':')[0] is TimeoutWord or RetriesWord or ConcurrencyWord or PrefetchWord or FatalWord;
+        word.Split(':')[0] is TimeoutWord or RetriesWord or ConcurrencyWord or PrefetchWord or FatalWord or BackoffWord;
 
     /// <summary>These options, completed by those of another rule for the same handler.</summary>
     public HandlerOptions Or(HandlerOptions other) =>
         new(Timeout ?? other.Timeout, Retries ?? other.Retries, Concurrency ?? other.Concurrency,
-            Prefetch ?? other.Prefetch, Fatal ?? other.Fatal);
+            Prefetch ?? other.Prefetch, Fatal ?? other.Fatal, Backoff ?? other.Backoff);
 
     /// <summary>Reads the options among the words before a command.</summary>
     /// <exception cref="SerfException">One is not valid.</exception>
@@ -70,6 +73,8 @@ internal readonly record struct HandlerOptions(
             TimeoutWord => throw Reject(word, "a duration, such as timeout:10m"),
             RetriesWord => this with { Retries = Count(word, value, 0, RetryCountMax) },
             PrefetchWord => this with { Prefetch = Count(word, value, 1, JobSlot.BatchCountMax) },
+            BackoffWord when RetryBackoff.Parse(value) is { } backoff => this with { Backoff = backoff },
+            BackoffWord => throw Reject(word, RetryBackoff.Rule + ", such as backoff:10s-6h"),
             FatalWord when Fatal is not null => throw RejectSecondCode(word),
             FatalWord => this with { Fatal = ExitCode(word, value) },
             _ => this with { Concurrency = Count(word, value, 1, Limits.HandlerCountMax) },
@@ -80,6 +85,7 @@ internal readonly record struct HandlerOptions(
     public override string ToString() =>
         (Timeout is { } timeout ? $",{TimeoutWord}:{GoDuration.ToText(timeout)}" : "")
         + (Retries is { } retries ? $",{RetriesWord}:{retries}" : "")
+        + (Backoff is { } backoff ? $",{BackoffWord}:{backoff}" : "")
         + (Concurrency is { } concurrency ? $",{ConcurrencyWord}:{concurrency}" : "")
         + (Prefetch is { } prefetch ? $",{PrefetchWord}:{prefetch}" : "")
         + (Fatal is { } fatal ? $",{FatalWord}:{fatal}" : "");

@@ -72,6 +72,12 @@ internal sealed record HandlerRule(
                     : $"Invalid event script: '{filter}' cannot have concurrency: only one: handlers can");
             }
 
+            if (options.Backoff is not null && !filter.IsForJobs)
+            {
+                throw new SerfException(
+                    $"Invalid event script: '{filter}' cannot have backoff: only one: handlers can");
+            }
+
             handlers.Add(new(filter, command, isWorker, isOnce) { Options = options });
         }
 

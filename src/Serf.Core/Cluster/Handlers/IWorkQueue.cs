@@ -70,6 +70,9 @@ internal abstract class JobLease(int failureCount)
     /// <summary>Those that the handler allows. It sets them before it finishes a failed run.</summary>
     public int Retries { get; set; }
 
+    /// <summary>That of the handler, which sets it like <see cref="Retries"/>.</summary>
+    public RetryBackoff? Backoff { get; set; }
+
     /// <summary>The run has asked its agent to leave. For the handler's thread.</summary>
     public bool IsLeaving { get; set; }
 

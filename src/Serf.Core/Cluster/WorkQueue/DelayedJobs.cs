@@ -3,7 +3,10 @@ using System.Linq;
 
 namespace Serf.Cluster.WorkQueue;
 
-/// <summary>The jobs of a queue whose time has not come, as far as this node knows.</summary>
+/// <summary>
+/// The jobs of a queue whose time has not come, as far as this node knows: that of their first run, or of a retry with
+/// <see cref="JobState.BackoffSeconds"/>.
+/// </summary>
 internal sealed class DelayedJobs
 {
     private static readonly Comparer<Entry> _order = Comparer<Entry>.Create(static (left, right) =>
@@ -13,30 +16,51 @@ internal sealed class DelayedJobs
 
     public JobSet ById { get; } = [];
 
+    public RetrySchedule Retries => field ??= new(ById);
+
     /// <summary>The earliest first.</summary>
-    public IEnumerable<Job> ByTime => _byTime.Select(static entry => entry.Job);
+    public IEnumerable<Job> ByTime => Retries.Count == 0
+        ? _byTime.Select(static entry => entry.Job)
+        : ById.OrderBy(static job => job.NextRunAt);
 
     public int Count => ById.Count;
 
-    /// <summary>Null if there is none.</summary>
+    /// <summary>The next that waits for its first run; null if there is none.</summary>
     public Job? Next => _byTime.Min.Job;
+
+    /// <summary>The earliest <see cref="Job.NextRunAt"/>; 0 for none.</summary>
+    public long NextRunAt => ((long?[])[Next?.NextRunAt, Retries.Next?.NextRunAt]).Min() ?? 0;
 
     /// <summary>A run proves that the time of a job has come. A retry that somebody has asked for does not.</summary>
     public static bool MayHave(Job job, JobState state) =>
-        job.HasDelay && state is { Phase: JobPhase.Waiting, RunCount: 0 };
+        state.HasBackoff || (job.HasDelay && state is { Phase: JobPhase.Waiting, RunCount: 0 });
 
-    public bool Contains(Job job) => job.HasDelay && ById.Contains(job);
+    public bool Contains(Job job) => (job.HasDelay || job.State.HasBackoff) && ById.Contains(job);
 
     public void Add(Job job)
     {
         ById.Add(job);
-        _byTime.Add(new Entry(job.DueAt, job));
+        if (job.State.HasBackoff)
+        {
+            Retries.Add(job);
+        }
+        else
+        {
+            _byTime.Add(new Entry(job.DueAt, job));
+        }
     }
 
     public void Remove(Job job)
     {
         ById.Remove(job);
-        _byTime.Remove(new Entry(job.DueAt, job));
+        if (job.State.HasBackoff)
+        {
+            Retries.Remove();
+        }
+        else
+        {
+            _byTime.Remove(new Entry(job.DueAt, job));
+        }
     }
 
     private readonly record struct Entry(long DueAt, Job Job);

@@ -22,6 +22,9 @@ internal sealed class FailureStreak
     // Failures that are over sooner were a short outage, although the next success may be a long job away.
     private static readonly TimeSpan _durationMin = TimeSpan.FromSeconds(10);
 
+    // The same for a handler with backoff, whose jobs may fail because of one customer, while others are just rare.
+    private static readonly TimeSpan _backoffDurationMin = TimeSpan.FromMinutes(5);
+
     // The processes of one restart end within this time.
     private static readonly TimeSpan _restartDuration = TimeSpan.FromSeconds(2);
 
@@ -68,6 +71,18 @@ internal sealed class FailureStreak
             return;
         }
 
+        // With backoff, retries are expected to fail for hours. Only the first failure of a job counts.
+        bool hasBackoff = job.State.HasBackoff;
+        if (hasBackoff)
+        {
+            count = job.State.FailureCount == 1 ? 1 : 0;
+        }
+
+        if (count + _failureCount == 0)
+        {
+            return;
+        }
+
         if (count < SlowFailureCount && TryCountAsRestart(job.State, now))
         {
             return;
@@ -90,7 +105,8 @@ internal sealed class FailureStreak
         }
 
         // Among many long jobs, some fail before the first one succeeds. So each running job makes up for a failure.
-        if (_failureCount >= FailureCountMin + job.Queue.Running.Count && _since + _durationMin <= now)
+        TimeSpan duration = hasBackoff ? _backoffDurationMin : _durationMin;
+        if (_failureCount >= FailureCountMin + job.Queue.Running.Count && _since + duration <= now)
         {
             IsLasting = true;
         }

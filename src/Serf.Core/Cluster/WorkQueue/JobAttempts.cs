@@ -150,7 +150,8 @@ internal sealed class JobAttempts(NodeContext node, QueuePeers peers, JobTable t
     }
 
     /// <inheritdoc cref="IWorkQueue.Finish"/>
-    public void Finish(Job job, RunOutcome outcome, bool isOver, Instant now)
+    /// <param name="backoff">See <see cref="JobLease.Backoff"/>.</param>
+    public void Finish(Job job, RunOutcome outcome, bool isOver, Instant now, RetryBackoff? backoff = null)
     {
         bool isOwn = TryEndLease(job);
         JobState last = job.State;
@@ -172,19 +173,7 @@ internal sealed class JobAttempts(NodeContext node, QueuePeers peers, JobTable t
         }
         else if (isOwn)
         {
-            updater.Publish(
-                job,
-                last with
-                {
-                    Phase = isOver ? JobPhase.Failed : JobPhase.Waiting,
-                    At = Node.WallTime,
-                    RunCount = Increment(last.RunCount),
-                    FailureCount = FailureCountAfter(last),
-                    DelaySeconds = (byte)_backoff.DelayAfter(last.FailureCount).TotalSeconds,
-                    FailedOn = WithSelf(last.FailedOn),
-                    Reason = ReasonOf(outcome, last.Reason),
-                },
-                now);
+            updater.Publish(job, StateAfterFailure(last, outcome, isOver, isOver ? null : backoff), now);
             ReportIfFailed(job);
 
             // A client may be waiting at the sender.
@@ -219,7 +208,9 @@ internal sealed class JobAttempts(NodeContext node, QueuePeers peers, JobTable t
                 continue;
             }
 
-            if (RankOf(job, peer.Hash, peer.Hello.Find(job.Queue.Name)!.Value.IsBackingOff) < own)
+            // One whose handler cannot start has failed no job, and would keep this one waiting for ever.
+            WorkerEntry worker = peer.Hello.Find(job.Queue.Name)!.Value;
+            if (worker.Trouble != HandlerTrouble.Restarting && RankOf(job, peer.Hash, worker.IsBackingOff) < own)
             {
                 return false;
             }
@@ -292,10 +283,23 @@ internal sealed class JobAttempts(NodeContext node, QueuePeers peers, JobTable t
         return JobState.Shorten(ByteText.ToBytes(outcome.Summary));
     }
 
-    private uint[] WithSelf(uint[] failedOn)
+    private JobState StateAfterFailure(JobState last, RunOutcome outcome, bool isOver, RetryBackoff? backoff) =>
+        last with
+        {
+            Phase = isOver ? JobPhase.Failed : JobPhase.Waiting,
+            At = Node.WallTime,
+            RunCount = Increment(last.RunCount),
+            FailureCount = FailureCountAfter(last),
+            DelaySeconds = backoff is null ? (byte)_backoff.DelayAfter(last.FailureCount).TotalSeconds : default,
+            BackoffSeconds = backoff?.SecondsAfter(last.FailureCount) ?? 0,
+            FailedOn = WithSelf(last.FailedOn, JobState.FailedOnCountMax - (backoff is null ? 0 : 1)),
+            Reason = ReasonOf(outcome, last.Reason),
+        };
+
+    private uint[] WithSelf(uint[] failedOn, int countMax = JobState.FailedOnCountMax)
     {
         uint[] all = [Self, .. Array.FindAll(failedOn, other => other != Self)];
-        return all[..Math.Min(all.Length, JobState.FailedOnCountMax)];
+        return all[..Math.Min(all.Length, countMax)];
     }
 
     // Other workers come first, or one that gives back every job would keep all jobs from them.
@@ -323,6 +327,7 @@ internal sealed class JobAttempts(NodeContext node, QueuePeers peers, JobTable t
             Node = Self,
             At = Node.WallTime,
             DelaySeconds = 0,
+            BackoffSeconds = 0,
             Reason = last.Reason == JobState.LeavingReason ? default : last.Reason,
         };
         updater.Merge(job, running, now);

@@ -77,7 +77,7 @@ internal sealed class JobQueue(ByteString name)
     /// <summary>The open jobs whose phase is <see cref="JobPhase.Running"/>.</summary>
     public JobSet Running { get; } = [];
 
-    /// <summary>The open jobs with <see cref="JobState.AwaitsRetry"/>.</summary>
+    /// <summary>The open and delayed jobs with <see cref="JobState.AwaitsRetry"/>.</summary>
     public int RetryingCount { get; set; }
 
     /// <summary>The sum of <see cref="Job.Size"/>.</summary>
@@ -112,7 +112,7 @@ internal sealed class JobQueue(ByteString name)
             }
 
             // All later jobs were sent after it.
-            if (!job.HasDelay)
+            if (!job.HasDelay && !job.State.HasBackoff)
             {
                 break;
             }

@@ -51,6 +51,10 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
     // Only in sums, so that a node with a placeholder fetches the worker's state.
     private const ulong PlaceholderPhase = 3;
 
+    // In place of DelaySeconds, it says that BackoffSeconds follow the nodes of FailedOn. So release 1.24, which
+    // refuses a further field, stores and passes on the pause. It takes it for a node, and waits for 255 seconds.
+    private const byte BackoffMark = byte.MaxValue;
+
     public static JobState New { get; } = new(0, JobPhase.Waiting, 0, 0);
 
     internal static ByteString LeavingReason { get; } = ByteString.FromText("it has called serf leave");
@@ -69,6 +73,12 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
     /// <summary>How long the job waits before its next run.</summary>
     public byte DelaySeconds { get; init; }
 
+    /// <summary>
+    /// Or the pause of a handler with <c>backoff</c>, which counts from <see cref="At"/>. Such a state has room for
+    /// one node less in <see cref="FailedOn"/>.
+    /// </summary>
+    public int BackoffSeconds { get; init; }
+
     /// <summary>The last nodes on which the job has failed or was given back, the latest first.</summary>
     public uint[] FailedOn { get; init; } = [];
 
@@ -80,6 +90,12 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
 
     /// <summary>The job waits because a run has failed or crashed.</summary>
     internal bool AwaitsRetry => Phase == JobPhase.Waiting && (FailureCount > 0 || CrashCount > 0);
+
+    /// <summary>The job waits for <see cref="BackoffSeconds"/>, or has done so.</summary>
+    internal bool HasBackoff => BackoffSeconds > 0;
+
+    /// <summary>With <see cref="HasBackoff"/>: when the next try is due, in milliseconds since 1970.</summary>
+    internal long RetryAt => JobDelay.EndOf(TimeSpan.FromSeconds(BackoffSeconds), At);
 
     /// <summary>The job has asked its agent to leave, and goes on running. See <see cref="LeavingJobs"/>.</summary>
     internal bool IsLeaving => Phase == JobPhase.Running && Reason == LeavingReason;
@@ -150,6 +166,12 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
             state.FailedOn[index] = (uint)parts.Fixed(sizeof(uint));
         }
 
+        if (state is { DelaySeconds: BackoffMark, FailedOn: [.. uint[] nodes, uint seconds] })
+        {
+            int pause = state.AwaitsRetry ? (int)Math.Min(seconds, JobDelay.Max.TotalSeconds) : 0;
+            state = state with { DelaySeconds = 0, BackoffSeconds = pause, FailedOn = nodes };
+        }
+
         return state.Turn == 0 ? New : state;
     }
 
@@ -165,12 +187,13 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
         Varint.Write(RunCount, output);
         Varint.Write(FailureCount, output);
         Varint.Write(CrashCount, output);
-        Varint.Write(DelaySeconds, output);
+        Varint.Write(BackoffSeconds > 0 ? BackoffMark : DelaySeconds, output);
         Varint.WriteText(Reason.Span, output);
         Varint.Write(Retry.Number, output);
         Varint.WriteText(Retry.Signature is { } signature ? signature.Bytes : [], output);
-        Varint.Write((ulong)FailedOn.Length, output);
-        foreach (uint node in FailedOn)
+        uint[] nodes = BackoffSeconds > 0 ? [.. FailedOn, (uint)BackoffSeconds] : FailedOn;
+        Varint.Write((ulong)nodes.Length, output);
+        foreach (uint node in nodes)
         {
             Varint.WriteFixed(node, sizeof(uint), output);
         }

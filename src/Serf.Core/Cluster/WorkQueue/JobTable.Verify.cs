@@ -28,7 +28,8 @@ internal sealed partial class JobTable
 
         Invariant.Holds(jobCount == _jobs.Count, "each job is in its queue");
         Invariant.Holds(totals.ExpiringCount == Expiring.Count, "only open jobs expire");
-        Invariant.Holds(DelayedCount == Queues.Sum(static queue => queue.Delayed.Count));
+        Invariant.Holds(DelayedCount + BackoffCount == Queues.Sum(static queue => queue.Delayed.Count));
+        Invariant.Holds(BackoffCount == Queues.Sum(static queue => queue.Delayed.Retries.Count));
         totals.Verify(JobSize, JobSums);
     }
 
@@ -54,11 +55,15 @@ internal sealed partial class JobTable
         }
 
         Invariant.Holds(queue.Delayed.ByTime.Order(Job.ById).SequenceEqual(queue.Delayed.ById), "each delay will end");
+        queue.Delayed.Retries.Verify();
         foreach (Job job in queue.Delayed.ById)
         {
             VerifyJob(job, queue, totals);
             Invariant.Holds(DelayedJobs.MayHave(job, job.State), "a job that has run is not delayed");
-            Invariant.Holds(job is { Holder: null, Round: null }, "nobody asks for a delayed job");
+            Invariant.Holds(job.Round is null, "nobody asks for a delayed job");
+
+            // Another node may have taken a job over, and failed it.
+            Invariant.Holds(job.Holder is null || job.State.HasBackoff, "no job is held before its time");
         }
 
         foreach (Job job in queue.Failed)
@@ -68,7 +73,7 @@ internal sealed partial class JobTable
         }
 
         Invariant.Holds(runningCount == queue.Running.Count, "only running jobs are listed as running");
-        Invariant.Holds(queue.RetryingCount == queue.Open.Count(static job => job.State.AwaitsRetry));
+        Invariant.Holds(queue.RetryingCount == queue.All.Count(static job => job.State.AwaitsRetry));
         Invariant.Holds(queue.SignedCount == queue.All.Count(static job => job.IsSigned));
         Invariant.Holds(queue.WithFiles.SequenceEqual(
             queue.Open.Concat(queue.Delayed.ById).Where(static job => job.Files is not null).Order(Job.ById)));

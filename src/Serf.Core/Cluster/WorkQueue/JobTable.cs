@@ -29,8 +29,11 @@ internal sealed partial class JobTable(long room)
     /// <summary>The open jobs that have a time limit, the earliest first.</summary>
     public SortedSet<Job> Expiring { get; } = new(Job.ByExpiry);
 
-    /// <summary>The sum of <see cref="DelayedJobs.Count"/>.</summary>
+    /// <summary>The delayed jobs that wait for their first run.</summary>
     public int DelayedCount { get; private set; }
+
+    /// <summary>The other ones: the sum of <see cref="RetrySchedule.Count"/>.</summary>
+    public int BackoffCount { get; private set; }
 
     public JobFiles JobFiles { get; } = new();
 
@@ -156,7 +159,7 @@ internal sealed partial class JobTable(long room)
     public void SetState(Job job, JobState state)
     {
         bool moves = (state.Phase == JobPhase.Failed) != (job.State.Phase == JobPhase.Failed);
-        moves |= job.Queue.Delayed.Contains(job) && !DelayedJobs.MayHave(job, state);
+        moves |= state.HasBackoff || (job.Queue.Delayed.Contains(job) && !DelayedJobs.MayHave(job, state));
         Count(job, isAdded: false, moves);
         job.State = state;
         Count(job, isAdded: true, moves);
@@ -344,12 +347,12 @@ internal sealed partial class JobTable(long room)
         if (isDelayed && isAdded)
         {
             queue.Delayed.Add(job);
-            DelayedCount++;
+            CountDelayed(job, 1);
         }
         else if (isDelayed)
         {
             queue.Delayed.Remove(job);
-            DelayedCount--;
+            CountDelayed(job, -1);
         }
         else if (job.State.Phase == JobPhase.Failed)
         {
@@ -364,6 +367,18 @@ internal sealed partial class JobTable(long room)
             {
                 _ = isAdded ? Expiring.Add(job) : Expiring.Remove(job);
             }
+        }
+    }
+
+    private void CountDelayed(Job job, int change)
+    {
+        if (job.State.HasBackoff)
+        {
+            BackoffCount += change;
+        }
+        else
+        {
+            DelayedCount += change;
         }
     }
 

@@ -127,9 +127,10 @@ internal sealed class JobWaits
             return takers;
         }
 
-        // The others leave the job to these, even while they are idle themselves.
-        int best = takers.Min(RankOf);
-        return takers.FindAll(taker => RankOf(taker) == best);
+        // The others leave the job to these, even while they are idle themselves, but not to one that restarts.
+        int best = takers.Where(static taker => taker.Delay != Delay.Restart).Select(RankOf)
+            .DefaultIfEmpty(int.MaxValue).Min();
+        return takers.FindAll(taker => RankOf(taker) <= best);
 
         int RankOf(Taker taker) => JobAttempts.RankOf(job, taker.Peer.Hash, taker.Worker.IsBackingOff);
     }

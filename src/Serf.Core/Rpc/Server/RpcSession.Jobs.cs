@@ -23,6 +23,7 @@ internal sealed partial class RpcSession
         Queues.NotReadyReason)
     {
         IsCurrent = true,
+        TakesBackoff = true,
         TakesWaits = _agent.JobEnds is not null,
         HasSuccessor = _agent.Jobs.HasSuccessor,
     });

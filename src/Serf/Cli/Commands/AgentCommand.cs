@@ -50,7 +50,7 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
           query:NAME=COMMAND       Runs for queries with this name.
           A,B=COMMAND              Runs for A and B. "*" matches every event.
           A,OPTION=COMMAND         no-repeat, timeout:TIME, retries:N, fatal:CODE,
-                                   concurrency:N or prefetch:N.
+                                   backoff:FIRST-MAX, concurrency:N or prefetch:N.
 
           The type is in SERF_EVENT, the name in SERF_USER_EVENT or SERF_QUERY_NAME, and
           the members or payload on stdin. A query handler's output is its response.

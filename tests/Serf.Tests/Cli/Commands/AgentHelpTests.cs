@@ -17,6 +17,7 @@ public sealed class AgentHelpTests
     [InlineData("no-repeat")]
     [InlineData("timeout:TIME")]
     [InlineData("retries:N")]
+    [InlineData("backoff:FIRST-MAX")]
     [InlineData("concurrency:N")]
     [InlineData("prefetch:N")]
     public void The_help_names_each_option_of_a_handler(string option) =>
