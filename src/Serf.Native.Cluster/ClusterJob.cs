@@ -55,8 +55,8 @@ public sealed class JobOptions
     public int? Retries { get; set; }
 
     /// <summary>
-    /// The pauses between the retries of a job. With them, failures never pause the handler itself. Null for pauses from
-    /// a second to a minute.
+    /// The pauses between the retries of a job. With them, failures never pause the handler itself. Null for pauses
+    /// from a second to a minute.
     /// </summary>
     public JobBackoff? Backoff { get; set; }
 

@@ -15,7 +15,10 @@ internal sealed record EventFiles(ByteString Id, bool IsFetchOnly = false)
 
     public static ByteString TagName { get; } = ByteString.FromText("\0file");
 
-    public ByteString TagValue => ByteString.FromText((IsFetchOnly ? "f" : "x")
+    /// <summary>The one file is the payload of a job. To release 1.24, such a job selects no node.</summary>
+    public bool IsPayload { get; init; }
+
+    public ByteString TagValue => ByteString.FromText((IsPayload ? "p" : IsFetchOnly ? "f" : "x")
         + Convert.ToBase64String(Id.Span).TrimEnd('=').Replace('+', '-').Replace('/', '_'));
 
     /// <summary>The files of the event that spreads them before the real one.</summary>
@@ -26,9 +29,10 @@ internal sealed record EventFiles(ByteString Id, bool IsFetchOnly = false)
     {
         string text = value.ToString();
         byte[] id = new byte[IdSize];
-        return text is ['f' or 'x', .. string encoded]
+        return text is ['f' or 'p' or 'x', .. string encoded]
             && Convert.TryFromBase64String(encoded.Replace('-', '+').Replace('_', '/') + "=", id, out _)
-            && new EventFiles(new(id), text[0] == 'f') is { } files && files.TagValue == value
+            && new EventFiles(new(id), text[0] == 'f') { IsPayload = text[0] == 'p' } is { } files
+            && files.TagValue == value
             ? files
             : null;
     }

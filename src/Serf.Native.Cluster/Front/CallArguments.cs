@@ -49,6 +49,14 @@ internal static class CallArguments
             : new OutgoingEvent(bytes, Copy("event", bytes, payload), options?.Coalesce ?? false, target);
     }
 
+    public static OutgoingEvent Job(string queue, ReadOnlyMemory<byte> payload) =>
+        payload.Length > Limits.JobPayloadSizeMax
+            ? throw new ArgumentException(
+                $"The job has {payload.Length} bytes, and the limit is {Limits.JobPayloadSizeMax} bytes. Store the "
+                + "data elsewhere, and send its key.",
+                nameof(payload))
+            : new OutgoingEvent(Name(queue), payload.ToArray(), false, null);
+
     public static QueryParameters Query(string name, ReadOnlyMemory<byte> payload, QueryOptions? options)
     {
         if (options?.Timeout is { } timeout && (timeout <= TimeSpan.Zero || timeout > QueryTimeoutMax))
@@ -160,7 +168,7 @@ internal static class CallArguments
     private static byte[] Copy(string kind, ByteString name, ReadOnlyMemory<byte> payload) =>
         name.Length + (long)payload.Length is > Limits.PacketSizeMax and long size
             ? throw ClusterErrors.Invalid(
-                kind, size, $"the limit is {Limits.UserEventSizeMax} bytes for jobs, and by default 512 for events and "
-                    + "1024 for queries. Store the data elsewhere, and send its key")
+                kind, size, "by default, the limit is 512 bytes for events and 1024 for queries. Store the data "
+                    + "elsewhere, and send its key")
             : payload.ToArray();
 }

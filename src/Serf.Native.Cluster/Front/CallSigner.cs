@@ -1,6 +1,8 @@
 using System;
 using System.Threading;
 using Serf.Cluster;
+using Serf.Cluster.Events;
+using Serf.Cluster.Files;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Signing;
 using Serf.Native.Node;
@@ -66,7 +68,8 @@ internal sealed class CallSigner
     /// <param name="delay">Zero for none. It becomes part of the name, also without a key.</param>
     public OutgoingEvent SignJob(OutgoingEvent job, ByteString trace, TimeSpan delay)
     {
-        ByteString name = delay == TimeSpan.Zero ? job.Name : EventTarget.Of([], []).WithDelay(delay).AddTo(job.Name);
+        EventTarget? target = delay == TimeSpan.Zero ? null : EventTarget.Of([], []).WithDelay(delay);
+        ByteString name = target?.AddTo(job.Name) ?? job.Name;
         if (_key is null)
         {
             return job with { Name = name };
@@ -75,13 +78,22 @@ internal sealed class CallSigner
         // The lifetime counts from the job's time.
         TimeSpan limit = _lifetime + delay < Signature.LimitMax ? _lifetime + delay : Signature.LimitMax;
         ByteString marked = _mark.AddTo(name.Span);
-        if (TraceMark.IsTrace(trace.Span) && job.Name.Length + job.Payload.Length <= TracedJobSizeMax)
+        byte[] payload = job.Payload;
+        if (!UserEventProcessor.Fits(marked.Length + Signature.SizeInName, payload.Length))
+        {
+            // The agent stores the payload as a file, and the signature has to cover that.
+            target = (target ?? EventTarget.Of([], [])).With(PayloadFile.FilesOf(payload, FileHash.Of));
+            marked = _mark.AddTo(target.AddTo(job.Name).Span);
+            payload = [];
+        }
+
+        if (TraceMark.IsTrace(trace.Span) && job.Name.Length + payload.Length <= TracedJobSizeMax)
         {
             marked = TraceMark.AddTo(marked.Span, trace.Span);
         }
 
         ByteString marks = ByteString.Copy(marked.Span[job.Name.Length..]);
-        Signature signature = Sign(new(SignedKind.Event, job.Name, marks, job.Payload), limit)!;
+        Signature signature = Sign(new(SignedKind.Event, job.Name, marks, payload), limit)!;
         return job with { Name = new([.. signature.AddTo(job.Name).Span, .. marks.Span]) };
     }
 

@@ -32,7 +32,7 @@ internal sealed partial class ClusterFront
 
         JobReceipt? receipt = null;
         OutgoingJob outgoing = new(
-            CallArguments.Event(queue, payload, options: null), ByteString.FromText(options.Key ?? ""), options.Delay);
+            CallArguments.Job(queue, payload), ByteString.FromText(options.Key ?? ""), options.Delay);
         using Activity? activity = JobActivities.StartSend(queue);
         try
         {

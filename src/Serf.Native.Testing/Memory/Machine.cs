@@ -24,6 +24,9 @@ internal sealed class Machine(int number, string nodeName) : INodeDirectory
     /// <summary>The event store of its agent.</summary>
     public MemoryDirectory Store { get; } = new();
 
+    /// <summary>The files of its <see cref="MemoryFiles"/>, by their ID and their name.</summary>
+    public Dictionary<ByteString, Dictionary<string, byte[]>> Payloads { get; } = new(ByteString.Comparer);
+
     public MemoryCheckpoints Checkpoints { get; } = new();
 
     /// <summary>Those of its last node. The agent has them too, because they select events.</summary>

@@ -2,6 +2,7 @@ using System;
 using System.Buffers.Binary;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Files;
 using Serf.Cluster.History;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
@@ -72,6 +73,8 @@ internal sealed class MemoryAgent : IMemoryProcess, ISerfEffects, IKeptHost
     IEntropy ISerfEffects.Entropy => _world;
 
     long ISerfEffects.WallTime => Host.WallTime;
+
+    IFileHost? ISerfEffects.FileHost => field ??= new MemoryFiles(Host);
 
     IHandlerResultStore? ISerfEffects.Runs => _handlers.Link.Results;
 

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Diagnostics;
 using System.Globalization;
 using Serf.Cluster;
+using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Persistence;
@@ -157,6 +158,10 @@ internal sealed class MemoryHandlers
 
     void IHandlerObserver.RunOnWorkQueue(Action<IWorkQueue, Instant> work) =>
         _host.Post(now => work(_node.WorkQueue, now));
+
+    void IHandlerObserver.ClaimFiles(FileClaim claim) => _host.Post(now => _node.Files.Claim(claim, now));
+
+    void IHandlerObserver.ReleaseFiles(FileClaim claim) => _host.Post(now => _node.Files.Release(claim, now));
 
     void IHandlerObserver.Ended(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver) =>
         Link.Ended(invocation, command, outcome, isOver);

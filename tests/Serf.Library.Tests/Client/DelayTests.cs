@@ -27,9 +27,11 @@ public sealed class DelayTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_job_starts_at_its_time_with_the_trace_of_its_sender(bool isSigned)
+    [InlineData(false, 1)]
+    [InlineData(true, 1)]
+    [InlineData(false, 1 << 20)]
+    [InlineData(true, 1 << 20)]
+    public async Task A_job_starts_at_its_time_with_the_trace_of_its_sender(bool isSigned, int size)
     {
         AgentProcess agent = _agents.NewAgent("a");
         string keyFile = agent.Folder + "/app.key";
@@ -39,7 +41,7 @@ public sealed class DelayTests : IAsyncDisposable
         await agent.StartAsync(
         [
             $"-event-store={agent.Folder}/store", "-config-file=" + config,
-            "-event-handler=one:q=echo $(date +%s%3N) $TRACEPARENT",
+            "-event-handler=one:q=echo $(date +%s%3N) $TRACEPARENT $(tr -cd x | wc -c)",
         ]);
         ISerfCluster client =
             await _agents.ConnectAsync(new() { Address = agent.RpcAddress, SigningKeyFile = isSigned ? keyFile : null });
@@ -47,10 +49,11 @@ public sealed class DelayTests : IAsyncDisposable
         DateTimeOffset earliest = DateTimeOffset.UtcNow + _later.Delay;
 
         await client.SendJobAsync("q", "beyond the signature's lifetime", new SendJobOptions { Delay = TimeSpan.FromDays(100) });
-        JobReceipt receipt = await client.SendJobAsync("q", "x", _later);
+        JobReceipt receipt = await client.SendJobAsync("q", new string('x', size), _later);
         JobResult result = await client.WaitForJobAsync(receipt.Id).AsTask().WaitAsync(_long);
 
         string[] printed = result.Output!.Split(' ');
+        Assert.Equal($"{size}", printed[2].Trim());
         Assert.InRange(long.Parse(printed[0], CultureInfo.InvariantCulture), earliest.ToUnixTimeMilliseconds(), long.MaxValue);
         Assert.StartsWith($"00-{request.TraceId}-", printed[1], StringComparison.Ordinal);
         Assert.NotNull(receipt.DueAt);

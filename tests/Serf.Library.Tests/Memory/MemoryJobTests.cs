@@ -74,7 +74,7 @@ public sealed class MemoryJobTests : IAsyncDisposable
     }
 
     [Fact(Timeout = Limit)]
-    public async Task Each_job_runs_once_although_packets_are_lost_and_may_have_9_kB()
+    public async Task Each_job_runs_once_although_packets_are_lost_and_may_have_1_MiB()
     {
         ISerfCluster a = await _test.AddAsync("a"), b = await _test.AddAsync("b");
         ConcurrentQueue<string> runs = [];
@@ -82,14 +82,14 @@ public sealed class MemoryJobTests : IAsyncDisposable
         await b.HandleJobsAsync("q", Handle);
         ISerfCluster c = await _test.AddAsync("c");
         _test.PacketLoss = 0.1;
-        int[] sizes = [.. Enumerable.Range(0, 31).Select(static number => number * 300)];
+        int[] sizes = [.. Enumerable.Range(0, 31).Select(static number => number * 300), 10_000, 1 << 20];
 
         string[] ids = await Task.WhenAll(sizes.Select(size => c.SendJobAsync("q", new byte[size]).AsTask()));
         JobResult[] results = await Task.WhenAll(ids.Select(id => c.WaitForJobAsync(id).AsTask()));
 
         Assert.Equal(sizes.Select(static size => $"{size}"), results.Select(static result => result.Output));
         Assert.Equal(ids.Order(), runs.Order());
-        await Assert.ThrowsAsync<ArgumentException>(() => c.SendJobAsync("q", new byte[10_000]).AsTask());
+        await Assert.ThrowsAsync<ArgumentException>(() => c.SendJobAsync("q", new byte[(1 << 20) + 1]).AsTask());
 
         ValueTask Handle(ClusterJob job, CancellationToken cancel)
         {

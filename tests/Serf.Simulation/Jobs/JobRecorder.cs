@@ -3,8 +3,10 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Files;
 using Serf.Cluster.History;
 using Serf.Primitives;
+using Serf.Simulation.Files;
 using Serf.Simulation.Nodes;
 
 namespace Serf.Simulation.Jobs;
@@ -15,6 +17,9 @@ namespace Serf.Simulation.Jobs;
 /// </summary>
 internal sealed class JobRecorder
 {
+    // Most have one piece, and one has two.
+    private static readonly int[] _largeSizes = [9300, 9300, 10_000, 10_000, 12_000, 12_000, 20_000, 20_000, 30_000, 50_000, 270_000];
+
     private readonly SimWorld _world;
     private readonly JobLife?[] _agents;
     private readonly List<JobLife> _lives = [];
@@ -23,6 +28,9 @@ internal sealed class JobRecorder
 
     // By the number in their payload.
     private readonly Dictionary<int, List<SimJob>> _equalJobs = [];
+
+    // Those numbers by the ID of a large payload's file.
+    private readonly Dictionary<ByteString, int> _largePayloads = new(ByteString.Comparer);
 
     public JobRecorder(SimWorld world)
     {
@@ -123,7 +131,14 @@ internal sealed class JobRecorder
     public SimJob Add(SimHost host, SimJob? twin, TimeSpan delay)
     {
         int payload = twin?.Number ?? _jobs.Count;
-        SimJob job = new(_jobs.Count, payload, Of(host), _world.Now) { Delay = delay };
+        bool isLarge = _world.Options.Jobs is { LargeJobInterval: > 0 and int interval } && payload % interval == 0;
+        int size = isLarge ? _largeSizes[payload % _largeSizes.Length] : 0;
+        SimJob job = new(_jobs.Count, payload, Of(host), _world.Now) { Delay = delay, Size = size };
+        if (isLarge)
+        {
+            _largePayloads[PayloadFile.FilesOf(job.Payload, SentFiles.Hash).Id] = payload;
+        }
+
         _jobs.Add(job);
         _equalJobs[payload] = [.. _equalJobs.GetValueOrDefault(payload, []), job];
         _world.Report.Excuses.Count(JobExcuses.Jobs);
@@ -157,7 +172,9 @@ internal sealed class JobRecorder
         }
 
         // A state exchange omits the sender. An early event changes its time, but keeps its hash if it has a store.
-        List<SimJob> equal = _equalJobs[int.Parse(userEvent.Payload, CultureInfo.InvariantCulture)];
+        List<SimJob> equal = _equalJobs[userEvent.Files is { } files
+            ? _largePayloads[files.Id]
+            : int.Parse(userEvent.Payload, CultureInfo.InvariantCulture)];
         SimJob job = equal.Find(one => one.Key?.Hash == userEvent.Id.Hash)
             ?? equal.Find(one => one.Sender.Host.Name == userEvent.Sender)
             ?? equal.Find(one => one.Ids.Any(id => id.Hash == userEvent.Id.Hash))

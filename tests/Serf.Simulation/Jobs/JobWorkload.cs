@@ -171,6 +171,8 @@ internal sealed class JobWorkload : Workload
 
         run.Agent.Note($"begins {turn.Job}");
         run.Agent.Host.Require(Checker.Begin(turn));
+        bool hasPayload = turn.Job.Payload.AsSpan().SequenceEqual(run.Invocation.LargePayload ?? run.Event.Payload);
+        run.Agent.Host.Require(hasPayload && run.Invocation.FilePath is null ? null : $"{turn.Job} runs with another payload");
         bool isChaotic = Cluster.World.Chaos.IsOn;
         run.Duration = turn.Job.RunTime
             ?? Random.Between(TimeSpan.Zero, isChaotic && Random.Happens(LongRuns) ? _longRun : RunTime);

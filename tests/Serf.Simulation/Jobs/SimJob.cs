@@ -17,7 +17,10 @@ internal sealed class SimJob(int number, int payload, JobLife sender, Instant se
 
     public int Number { get; } = number;
 
-    public byte[] Payload { get; } = Encoding.ASCII.GetBytes(payload.ToString(CultureInfo.InvariantCulture));
+    /// <summary>Spaces fill its payload up to this size.</summary>
+    public int Size { get; init; }
+
+    public byte[] Payload => field ??= Encoding.ASCII.GetBytes(payload.ToString(CultureInfo.InvariantCulture).PadRight(Size));
 
     public JobLife Sender { get; } = sender;
 

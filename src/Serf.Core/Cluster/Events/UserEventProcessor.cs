@@ -49,6 +49,27 @@ internal sealed class UserEventProcessor(
     /// <summary>Events that the buffer had no room for.</summary>
     public ulong RejectedCount { get; private set; }
 
+    /// <summary>Whether a node with an event store can send a job with these sizes as one event.</summary>
+    /// <param name="nameSize">That on the wire.</param>
+    public static bool Fits(int nameSize, int payloadSize)
+    {
+        // More than the encoding takes.
+        const int OverheadMax = 128;
+        if (nameSize + payloadSize is <= Limits.UserEventSizeMax - OverheadMax or > Limits.UserEventSizeMax)
+        {
+            return nameSize + payloadSize <= Limits.UserEventSizeMax;
+        }
+
+        UserEventMessage longest = new()
+        {
+            LamportTime = ulong.MaxValue,
+            Name = new byte[nameSize],
+            Payload = new byte[payloadSize],
+            Origin = _longestOrigin,
+        };
+        return WireCodec.SizeOf(longest) <= Limits.UserEventSizeMax;
+    }
+
     /// <summary>Sends an event to the cluster, this node included.</summary>
     /// <param name="payload">Null for none.</param>
     /// <param name="lifetime">
@@ -75,8 +96,10 @@ internal sealed class UserEventProcessor(
             return;
         }
 
-        // A target may have no room for another filter.
-        ByteString marked = TracedName(message, MarkedName(message), name.Contains((byte)0) ? default : trace);
+        // A target may have no room for another filter. That is of no concern to the releases that run large jobs.
+        bool dropsTrace = !trace.IsEmpty && name.Contains((byte)0)
+            && !new UserEvent(0, ByteString.Copy(name), null, coalesce: false).HasLargePayload;
+        ByteString marked = TracedName(message, MarkedName(message), dropsTrace ? default : trace);
         if (stored is not null)
         {
             ByteString wireName = marked.IsEmpty ? ByteString.Copy(name) : marked;
@@ -424,8 +447,8 @@ internal sealed class UserEventProcessor(
         if (node.Observer.IsJob(large))
         {
             return longestSize > Limits.UserEventSizeMax
-                ? $"job exceeds limit of {Limits.UserEventSizeMax} bytes: it has {longestSize} when encoded. Store "
-                    + "the data elsewhere and send its key, or send it with 'serf event -file'"
+                ? $"job exceeds limit of {Limits.UserEventSizeMax} bytes: it has {longestSize} when encoded. A "
+                    + "larger one needs an agent with an event store, and can have no -file"
                 : null;
         }
 

@@ -30,6 +30,9 @@ internal sealed class FileClaim(UserEvent userEvent, bool isReplaceable, Action<
     /// <summary>All of them.</summary>
     public List<GrantedFile> Files { get; private set; } = [];
 
+    /// <summary>For the run of a job with <see cref="UserEvent.HasLargePayload"/>: the content of its file.</summary>
+    public byte[]? Payload { get; private set; }
+
     public string? Error { get; private set; }
 
     /// <summary>Another attempt would end the same way.</summary>
@@ -37,8 +40,9 @@ internal sealed class FileClaim(UserEvent userEvent, bool isReplaceable, Action<
 
     public bool IsWaiting => Path is null && Error is null;
 
-    public void Grant(List<GrantedFile> files)
+    public void Grant(List<GrantedFile> files, byte[]? payload = null)
     {
+        Payload = payload;
         Files = files;
         onEnded(this);
     }

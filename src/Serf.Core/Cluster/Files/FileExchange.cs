@@ -52,6 +52,9 @@ internal sealed class FileExchange : NodePart
 
     public FileUploads Uploads { get; }
 
+    /// <summary>Null if the node keeps no files.</summary>
+    public FileStore? Store => _store;
+
     /// <inheritdoc cref="FileStore.SpareDroppedAt"/>
     public Instant SpareDroppedAt => _store?.SpareDroppedAt ?? Instant.LongAgo;
 
@@ -92,7 +95,7 @@ internal sealed class FileExchange : NodePart
             if (set.IsComplete && userEvent.Sender == Node.Name)
             {
                 set.UploadEnd = now;
-                set.OfferedAt = SelectsOthers(userEvent) ? now : set.OfferedAt;
+                set.OfferedAt = !userEvent.HasLargePayload && SelectsOthers(userEvent) ? now : set.OfferedAt;
             }
         }
 
@@ -138,7 +141,7 @@ internal sealed class FileExchange : NodePart
         _store.RecordClaim(set, claim, now);
 
         // The handler may have changed or moved the files.
-        set.IsChecked &= claim.Path is null || !claim.IsForProgram;
+        set.IsChecked &= claim.Path is null || !claim.IsForProgram || claim.Payload is not null;
         _ = set.Claims.Count == 0 && _claimed.Remove(set);
         StopIfUnwanted(set, now);
         if (set.PresentSize > 0 || set.IsComplete)
@@ -276,12 +279,46 @@ internal sealed class FileExchange : NodePart
         }
         else if (set is { IsSealed: true, IsChecked: true, Checking: null })
         {
-            Waiting(set).ForEach(claim => claim.Grant(_store!.FilesOf(set)));
+            Waiting(set).ForEach(claim => Grant(set, claim));
         }
         else
         {
             Continue(set, now);
         }
+    }
+
+    private void Grant(FileSet set, FileClaim claim)
+    {
+        if (claim is not { IsForProgram: true, Event.HasLargePayload: true })
+        {
+            claim.Grant(_store!.FilesOf(set));
+        }
+        else if (!PayloadFile.IsValid(set.Manifest!))
+        {
+            claim.Fail("the files of this job are no payload");
+        }
+        else
+        {
+            _store!.ReadPayload(set, (payload, now) => GrantPayload(set, claim, payload, now));
+        }
+    }
+
+    private void GrantPayload(FileSet set, FileClaim claim, byte[]? payload, Instant now)
+    {
+        if (!claim.IsWaiting || !set.Claims.Contains(claim))
+        {
+            return;
+        }
+
+        if (payload is null)
+        {
+            // The check finds the damage, and the pieces are fetched again.
+            set.IsChecked = false;
+            Continue(set, now);
+            return;
+        }
+
+        claim.Grant(_store!.FilesOf(set), payload);
     }
 
     private void Fetched(FileFetch fetch, string? error, Instant now)

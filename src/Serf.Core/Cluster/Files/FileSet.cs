@@ -87,6 +87,12 @@ internal sealed class FileSet(ByteString id)
     /// <summary>Until then a client uploads the files, or is about to send their event.</summary>
     public Instant UploadEnd { get; set; } = Instant.LongAgo;
 
+    /// <summary>A job has had it as its <see cref="PayloadFile"/> since this agent's start.</summary>
+    public bool IsPayload { get; set; }
+
+    /// <summary>The jobs with this payload that are being sent.</summary>
+    public int SenderCount { get; set; }
+
     public FilePurpose Purpose { get; set; }
 
     public FileUses Uses { get; init; } = new();
@@ -115,6 +121,8 @@ internal sealed class FileSet(ByteString id)
     public long SentSize { get; set; }
 
     public List<FileClaim> Claims { get; } = [];
+
+    public bool IsUploading(Instant now) => now < UploadEnd || SenderCount > 0;
 
     public bool Has(long piece) => piece < _has.Length && _has[piece];
 

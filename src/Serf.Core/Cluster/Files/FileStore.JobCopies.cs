@@ -17,7 +17,7 @@ internal sealed partial class FileStore
     /// <summary>A claim begins or ends.</summary>
     public void RecordClaim(FileSet set, FileClaim claim, Instant now)
     {
-        if (!claim.IsForJobCopy)
+        if (!claim.IsForJobCopy || claim.Event.HasLargePayload)
         {
             RecordEvent(set, claim.Event, now);
         }
@@ -32,12 +32,14 @@ internal sealed partial class FileStore
     {
         if (Find(id) is { Purpose: FilePurpose.Commands } set)
         {
+            // A payload is of no further use, so it is the first to give way meanwhile.
+            set.UsedAt = set.IsPayload ? 0 : set.UsedAt;
             Discard(set.Id, now);
         }
     }
 
     private static bool IsOnlyForHolder(FileSet set, Instant now) =>
-        now >= set.UploadEnd && set.Claims.Count > 0 && set.Claims.TrueForAll(static claim => claim.IsForJobCopy);
+        !set.IsUploading(now) && set.Claims.Count > 0 && set.Claims.TrueForAll(static claim => claim.IsForJobCopy);
 
     private bool IsJobCopy(FileSet set) => set.Purpose == FilePurpose.Commands && IsOfJob(set.Id);
 

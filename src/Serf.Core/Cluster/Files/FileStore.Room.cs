@@ -67,7 +67,8 @@ internal sealed partial class FileStore
     /// <param name="end">The position after the event.</param>
     public void RecordArrival(FileSet set, UserEvent userEvent, ulong end, Instant now)
     {
-        if (userEvent is { Delivery: DeliveryKind.Handlers or DeliveryKind.Prefetch, Command: null })
+        if (userEvent is { Delivery: DeliveryKind.Handlers or DeliveryKind.Prefetch, Command: null }
+            && !userEvent.HasLargePayload)
         {
             set.EventEnd = Math.Max(set.EventEnd, end);
         }
@@ -78,6 +79,12 @@ internal sealed partial class FileStore
     /// <summary>An event with these files has been accepted, or one of its runs begins or ends.</summary>
     public void RecordEvent(FileSet set, UserEvent userEvent, Instant now)
     {
+        if (userEvent.HasLargePayload)
+        {
+            RecordPayload(set, now);
+            return;
+        }
+
         bool isOwn = userEvent.Keep is not null && userEvent.Suits(Node.Tags);
         set.IsOfOwnVersion |= isOwn;
         set.Uses.Add(userEvent);
@@ -126,7 +133,7 @@ internal sealed partial class FileStore
     /// <summary>Drops the files at once unless they are needed. For those that have filled the disk.</summary>
     public void DropIfSpare(FileSet set, Instant now)
     {
-        if (Find(set.Id) != set || set.Claims.Count > 0 || set.Checking is not null || now < set.UploadEnd)
+        if (Find(set.Id) != set || set.Claims.Count > 0 || set.Checking is not null || set.IsUploading(now))
         {
             return;
         }
@@ -175,7 +182,7 @@ internal sealed partial class FileStore
 
     private bool IsCommandOver(FileSet set, Instant now) =>
         set is { Purpose: FilePurpose.Commands, Claims.Count: 0 } && !_held.Contains(set.Id) && !IsJobCopy(set)
-        && now >= set.AwaitedUntil && now >= Instant.Max(set.CommandAt, set.ServedAt) + _offerTime;
+        && now >= set.AwaitedUntil && (set.IsPayload || now >= Instant.Max(set.CommandAt, set.ServedAt) + _offerTime);
 
     private void DropSoon(FileSet set, Instant now)
     {
@@ -241,7 +248,7 @@ internal sealed partial class FileStore
         diskRoom += set.PresentSize;
         foreach (FileSet other in _sets.Values)
         {
-            bool isGrowing = other.Manifest is not null && (other.Claims.Count > 0 || now < other.UploadEnd);
+            bool isGrowing = other.Manifest is not null && (other.Claims.Count > 0 || other.IsUploading(now));
             storeRoom -= other == set ? 0 : RoomOf(other);
             diskRoom -= other != set && isGrowing ? (other.Size * (1 + other.CopyCount)) - other.PresentSize : 0;
         }
@@ -252,13 +259,14 @@ internal sealed partial class FileStore
         long lack = set is { IsComplete: true, CopyCount: 0 } ? 0 : Math.Max(storeLack, diskLack);
         bool isForRun = set.Claims.Count > 0 && !isForHolder;
         List<FileSet> spare = lack <= 0 ? [] : Spare(isForRun, now).FindAll(other => other != set);
+        spare.RemoveAll(other => set.IsPayload && IsOfRollout(other));
         int unneededCount = spare.Count;
         if (set.IsOfOwnVersion && RoomOf(spare) < lack)
         {
             spare.AddRange(IdleAmong(SpareCopies(), now).FindAll(other => other != set && !spare.Contains(other)));
         }
 
-        if (!isForHolder && RoomOf(spare) < lack)
+        if (!isForHolder && set.SenderCount == 0 && RoomOf(spare) < lack)
         {
             spare.AddRange(IdleAmong(SpareJobCopies(), now).Except([set, .. spare]).Where(IsJobCopy));
         }
@@ -287,7 +295,7 @@ internal sealed partial class FileStore
 
         // On most disks even all files are within the share, and listing the jobs would be wasted.
         long left = freed - diskLack;
-        if (RoomOf(_sets.Values) > left / UnusedShare)
+        if (!set.IsPayload && RoomOf(_sets.Values) > left / UnusedShare)
         {
             KeepShare(Unused(now).FindAll(other => other != set), left);
         }
@@ -314,7 +322,7 @@ internal sealed partial class FileStore
     }
 
     private static bool IsIdle(FileSet set, ulong firstNeeded, Instant now) => set.Claims.Count == 0
-        && set.Checking is null && set.EventEnd <= firstNeeded && now >= set.UploadEnd && !IsOnlyCopy(set, now);
+        && set.Checking is null && set.EventEnd <= firstNeeded && !set.IsUploading(now) && !IsOnlyCopy(set, now);
 
     private List<FileSet> IdleAmong(List<ByteString> ids, Instant now) =>
         [.. ids.Select(Find).OfType<FileSet>().Where(set => IsIdle(set, host.FirstNeeded, now))];

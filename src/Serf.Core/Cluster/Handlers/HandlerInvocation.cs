@@ -51,6 +51,9 @@ internal sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, T
     /// <summary>The first file of the event; null for none.</summary>
     public string? FilePath { get; init; }
 
+    /// <summary>The payload of a job with <see cref="UserEvent.HasLargePayload"/>; otherwise null.</summary>
+    public byte[]? LargePayload { get; init; }
+
     /// <summary>The working directory of a command; null for that of the agent.</summary>
     public string? Directory { get; init; }
 

@@ -123,6 +123,10 @@ internal abstract partial class RunLauncher<TScript>
                 $"agent: Script '{script.Command}' does not run for {Describe(invocation)}: {error}");
             Complete(script, invocation, new RunOutcome(error) { IsFinal = claim.IsFinal && invocation.Lease is null });
         }
+        else if (claim.Payload is { } payload)
+        {
+            Launch(script, script.RunningInvocation = invocation with { LargePayload = payload });
+        }
         else if (claim.IsForProgram)
         {
             Launch(script, script.RunningInvocation = invocation with { FilePath = claim.Path });

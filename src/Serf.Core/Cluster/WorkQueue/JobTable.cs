@@ -100,6 +100,8 @@ internal sealed partial class JobTable(long room)
             ids.UnionWith(queue.WithFiles.Select(static job => job.Files!.Id));
         }
 
+        // A payload is a part of its job, also of a failed one.
+        ids.UnionWith(JobFiles.All.Where(static job => job.HasLargePayload).Select(static job => job.Files!.Id));
         return ids;
     }
 

@@ -156,7 +156,7 @@ internal sealed class LeaseResponder(
             return false;
         }
 
-        if (job.Target?.Selects(requester.Member.Name, requester.Member.Tags) == false)
+        if (!job.Selects(requester.Member))
         {
             return false;
         }

@@ -24,6 +24,7 @@ internal sealed partial class RpcSession
     {
         IsCurrent = true,
         TakesBackoff = true,
+        TakesLargeJobs = true,
         TakesWaits = _agent.JobEnds is not null,
         HasSuccessor = _agent.Jobs.HasSuccessor,
     });

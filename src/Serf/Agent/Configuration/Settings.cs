@@ -291,8 +291,7 @@ internal static class Settings
     public static readonly NumberSetting UserEventSizeMax = new("user_event_size_limit", Events)
     {
         Default = 512,
-        Help = "Maximum bytes of an encoded user event, up to 9216. A job may always have 9216 bytes, whatever you "
-            + "set here.",
+        Help = "Maximum bytes of an encoded user event, up to 9216. It does not apply to jobs.",
     };
 
     public static readonly ListSetting StartJoin = new("start_join", Joining)

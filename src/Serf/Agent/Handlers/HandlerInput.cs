@@ -11,7 +11,8 @@ namespace Serf.Agent.Handlers;
 internal static class HandlerInput
 {
     /// <summary>Appends the input for an event: its members, or its payload.</summary>
-    public static void Write(SerfEvent serfEvent, ByteBuffer output)
+    /// <param name="largePayload">Takes the place of the event's own; null for none.</param>
+    public static void Write(SerfEvent serfEvent, ByteBuffer output, byte[]? largePayload = null)
     {
         switch (serfEvent)
         {
@@ -23,7 +24,7 @@ internal static class HandlerInput
 
                 break;
             case UserEvent user:
-                WritePayload(user.Payload, output);
+                WritePayload(largePayload ?? user.Payload, output);
                 break;
             case QueryEvent query:
                 WritePayload(query.Payload, output);

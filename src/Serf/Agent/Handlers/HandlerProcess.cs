@@ -279,7 +279,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         // reading.
         if (!_rules.AwaitsPermission)
         {
-            HandlerInput.Write(Invocation.Event, _input);
+            HandlerInput.Write(Invocation.Event, _input, Invocation.LargePayload);
             WriteInput();
         }
 

@@ -23,7 +23,7 @@ internal static class WorkerLine
         {
             case UserEvent user:
                 json.Text("id"u8, user.Id.ToString());
-                WriteMessage(user.Name, user.LamportTime, user.Payload, json);
+                WriteMessage(user.Name, user.LamportTime, invocation.LargePayload ?? user.Payload, json);
                 json.Number("attempt"u8, invocation.Attempt);
                 if (user.SentAt != 0)
                 {

@@ -11,12 +11,14 @@ namespace Serf.Cli.Lines;
 internal sealed class LineReader(CliContext context, bool endsWithNul)
 {
     /// <summary>No agent accepts a longer payload.</summary>
-    public const int LineSizeMax = Limits.UserEventSizeMax;
+    public const int LineSizeMax = Limits.JobPayloadSizeMax;
+
+    private const int ReadSize = 64 * 1024;
 
     // Ctrl-C also kills the pipe's writer in the middle of a line, and the input may end before the signal is seen.
     private const int SignalMilliseconds = 100;
 
-    private readonly byte[] _buffer = new byte[64 * 1024];
+    private readonly byte[] _buffer = new byte[LineSizeMax + ReadSize];
     private readonly byte _separator = endsWithNul ? (byte)0 : (byte)'\n';
     private int _start;
     private int _end;
@@ -104,7 +106,7 @@ internal sealed class LineReader(CliContext context, bool endsWithNul)
         rest = _isTooLong ? default : rest;
         rest.CopyTo(_buffer);
         (_start, _end) = (0, rest.Length);
-        int count = context.Input.Read(_buffer.AsSpan(_end));
+        int count = context.Input.Read(_buffer.AsSpan(_end, ReadSize));
         _end += count;
         _isClosed = count == 0;
         if (_isClosed && HasRest)

@@ -52,7 +52,7 @@ internal static class QueueText
     [
         job.Id, job.Name.ToString(), job.ShownState, $"{job.AttemptCount}", OrDash(job.Node),
         job.IsDelayed ? "-" : TopLayout.Age(Math.Max(job.SentAt, job.DueAt), now), OrDash(ReasonOf(job, now)),
-        OrDash(ScreenText.Cut(VisibleText.Of(ByteText.FromBytes(job.Payload ?? [])), PayloadWidthMax)),
+        OrDash(ScreenText.Cut(VisibleText.Of(PayloadOf(job)), PayloadWidthMax)),
     ];
 
     /// <summary>One job, with a line for each field that is known.</summary>
@@ -70,7 +70,7 @@ internal static class QueueText
             ["Due:", job.DueAt == 0 ? "" : DueTime(job, now)],
             ["Kept until:", job.KeptUntil == 0 ? "" : Timestamps.Text(job.KeptUntil)],
             ["Reason:", job.Reason.ToString()],
-            ["Payload:", ByteText.FromBytes(job.Payload ?? [])],
+            ["Payload:", PayloadOf(job)],
         ];
         return OutputFormat.Columns(rows.FindAll(static row => row[1].Length > 0));
     }
@@ -141,6 +141,9 @@ internal static class QueueText
             _ => "now",
         };
     }
+
+    private static string PayloadOf(RpcJob job) =>
+        job.HasLargePayload ? "(too large to show)" : ByteText.FromBytes(job.Payload ?? []);
 
     private static string ReasonOf(RpcJob job, long now)
     {

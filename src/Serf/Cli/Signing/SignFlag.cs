@@ -7,9 +7,12 @@ using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cluster;
+using Serf.Cluster.Events;
+using Serf.Cluster.Files;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
+using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
@@ -203,7 +206,16 @@ internal sealed class SignFlag(FlagSet flags)
     public EventRequest Sign(EventRequest request)
     {
         SignedKind kind = request.Target?.Keep is { Step: not KeepStep.Batch } ? SignedKind.Record : SignedKind.Event;
-        SignedContent content = new(kind, request.Name, request.Target?.Bytes ?? default, request.Payload);
+        byte[]? payload = request.Payload;
+        if (_key is not null && IsLarge(request))
+        {
+            // The agent stores the payload as a file, and the signature has to cover that.
+            EventTarget target = request.Target ?? EventTarget.Of([], []);
+            request = request with { Target = target.With(PayloadFile.FilesOf(payload!, Sodium.Hash)) };
+            payload = null;
+        }
+
+        SignedContent content = new(kind, request.Name, request.Target?.Bytes ?? default, payload);
         return Sign(content, LimitOf(request)) is { } signature
             ? request with { Name = signature.AddTo(request.Name), Lifetime = IsUnasked ? request.Lifetime : 0 }
             : request;
@@ -217,7 +229,9 @@ internal sealed class SignFlag(FlagSet flags)
         SendFitting(
             Sign(request),
             request with { IsChecked = true },
-            one => warning = client.Call(RpcCommands.Event, one).Warning);
+            one => warning = one.Target is null
+                ? client.Call(RpcCommands.Event, one).Warning
+                : client.PublishWithReply(one).Warning);
         return warning;
     }
 
@@ -245,6 +259,19 @@ internal sealed class SignFlag(FlagSet flags)
     public string ExplainSize(string error) => _key is null || _source.IsSet || IsRequired
         ? error
         : $"{error}. The signature that the nodes need takes {Size} bytes of that room";
+
+    private static bool IsLarge(in EventRequest request)
+    {
+        if (request.Payload is not [_, ..] payload
+            || request.Target is { Files: not null } or { Command: not null } or { Keep: not null }
+            || (request.Target is { } target && target.Rollout != default))
+        {
+            return false;
+        }
+
+        int nameSize = request.Name.Length + Signature.SizeInName + (request.Target?.Bytes.Length ?? 0);
+        return !UserEventProcessor.Fits(nameSize, payload.Length);
+    }
 
     private void SendFitting<TRequest>(TRequest signed, TRequest unsigned, Action<TRequest> send)
     {

@@ -103,7 +103,7 @@ public sealed class JobMarkerTests
 
     [Theory]
     [InlineData("one:queue=work", 9100, null)]
-    [InlineData("one:queue=work", 9200, "^job exceeds limit of 9216 bytes: it has 92.. when encoded.*-file")]
+    [InlineData("one:queue=work", 9200, "^job exceeds limit of 9216 bytes: it has 92.. when encoded.*event store")]
     [InlineData("user:queue=work", 600, "^user event exceeds configured limit of 512 bytes before encoding$")]
     [InlineData("user:other=work", 600, "^user event exceeds configured limit of 512 bytes before encoding$")]
     public void Only_a_job_may_exceed_the_configured_size(string handler, int size, string? error)

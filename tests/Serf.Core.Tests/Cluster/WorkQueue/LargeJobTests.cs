@@ -1,0 +1,129 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
+using Serf.Simulation.Agents;
+using Serf.Simulation.Files;
+using Xunit;
+using static Serf.Core.Tests.Cluster.WorkQueue.DelayScenario;
+
+namespace Serf.Core.Tests.Cluster.WorkQueue;
+
+/// <summary><c>docs/protocol/queue.md#large-jobs</c>.</summary>
+[Trait("Category", "Long")]
+public sealed class LargeJobTests
+{
+    private static readonly ProgramRelease _old = new(1, 24, 0);
+
+    private readonly DelayScenario _mail = new("one:mail,retries:1,backoff:10m-10m=work");
+
+    private int _orderCount;
+
+    private int HolderCount => _mail.Cluster.Machines.Count(static one => one.Files.Size > 0);
+
+    [Fact]
+    public void Each_size_around_the_limit_of_an_event_arrives_whole()
+    {
+        _mail.Form();
+
+        List<SentJob> jobs = [.. Enumerable.Range(0, 60).Select(step => _mail.Send(Order(9000 + (4 * step))))];
+        jobs.Add(_mail.Send(Order(Limits.JobPayloadSizeMax)));
+        _mail.Run(30);
+
+        Assert.All(jobs, job => Assert.Equal(1, RunCountOf(job)));
+        Assert.Contains("limit of 1048576", _mail.TrySend(Order(Limits.JobPayloadSizeMax + 1)).Rejection!.Text);
+    }
+
+    [Fact]
+    public void Three_nodes_hold_the_payload_and_it_outlives_its_sender()
+    {
+        _mail.Cluster.Add();
+        _mail.Cluster.Add();
+        _mail.Form();
+        SentJob job = _mail.Send(Order(600_000, delay: 300));
+        _mail.Run(20);
+        Assert.Equal(3, HolderCount);
+
+        _mail.Sender.IsRetired = true;
+        _mail.Sender.Agent!.Kill(isPowerLost: true);
+        _mail.Run(600);
+
+        Assert.Equal(1, RunCountOf(job));
+        Assert.Equal([_mail.Sender], _mail.Cluster.Machines.Where(static one => one.Files.Size > 0));
+    }
+
+    [Fact]
+    public void The_payload_outlasts_a_pause_a_restart_and_the_failure_of_its_job()
+    {
+        _mail.Program = static run => run.Failure = SimRun.ExitFailure;
+        _mail.Form();
+        SentJob job = _mail.Send(Order(50_000));
+        _mail.Run(100);
+        _mail.KillAll();
+        _mail.StartAll();
+        _mail.Run(5000);
+        Assert.Equal((2, 1), (RunCountOf(job), SummaryOn(_mail.Sender).FailedCount));
+
+        _mail.Program = static _ => { };
+        _mail.Third.Agent!.Enter(node => Assert.Null(node.Jobs.Retry(job.Receipt.Id, new(1, null), _mail.Now)));
+        _mail.Run(300);
+
+        Assert.Equal((3, 0), (RunCountOf(job), HolderCount));
+    }
+
+    [Fact]
+    public void A_worker_with_the_last_release_gets_none()
+    {
+        _mail.Worker.AnnouncedRelease = _old;
+        _mail.Form();
+
+        Assert.Contains($"Upgrade '{_mail.Worker.Name}'", _mail.TrySend(Order(50_000)).Rejection!.Text);
+        Assert.Equal(0, HolderCount);
+    }
+
+    [Fact]
+    public void Other_handlers_do_not_run_for_it()
+    {
+        _mail.Third.Handlers.Add("user:mail=look");
+        _mail.Form();
+
+        SentJob job = _mail.Send(Order(50_000));
+        _mail.Run(10);
+
+        Assert.Equal([_mail.Worker], _mail.Runs.Select(static run => run.Machine));
+        Assert.StartsWith("only one: handlers", job.Receipt.Warning);
+    }
+
+    [Fact]
+    public void Jobs_take_half_of_the_store_and_leave_the_files_of_a_deploy()
+    {
+        _mail.Sender.FileStoreSize = 2_000_000;
+        _mail.Form();
+        SentFiles release = new(_mail.Cluster.Random, 900_000);
+        release.Upload(_mail.Sender.Agent!, isForCommand: false, Assert.Null);
+        _mail.Run(1);
+        _mail.Send(new EventOrder(Target(0).With(new EventFiles(release.Id)).AddTo(ByteString.FromText("app")), null));
+
+        List<SentJob> jobs = [.. Enumerable.Range(0, 4).Select(_ => _mail.TrySend(Order(300_000, delay: 200)))];
+
+        Assert.Equal([true, true, true, false], jobs.Select(static job => job.Rejection is null));
+        Assert.StartsWith("no room in work queue 'mail': jobs fill half of file_store_size", jobs[3].Rejection!.Text);
+        _mail.Run(300);
+        Assert.Equal([1, 1, 1, 0], jobs.Select(RunCountOf));
+        _mail.Send(jobs[3].Order);
+        Assert.True(_mail.Sender.Files.HasWhole(release));
+    }
+
+    private EventOrder Order(int size, double delay = 0)
+    {
+        byte[] payload = new byte[size];
+        new Random(_orderCount++).NextBytes(payload);
+        return _mail.Order(delay) with { Payload = payload };
+    }
+
+    private int RunCountOf(SentJob job) => _mail.Runs.Count(
+        run => (run.Invocation.LargePayload ?? run.Event.Payload).AsSpan().SequenceEqual(job.Order.Payload));
+}
