@@ -72,6 +72,11 @@ Files and flags override it.
 .TP
 .B SERF_EVENT_STORE
 The directory of the agent's event store, where no setting gives one.
+An empty value turns the store off.
+.TP
+.B STATE_DIRECTORY, XDG_STATE_HOME
+Where the default event store is.
+Without them, it is under ~/.local/state/serf.
 .TP
 .B NO_COLOR
 Turns colours off.

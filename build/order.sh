@@ -28,12 +28,16 @@ agent() {
     echo "agent -node=n$number -bind=127.0.0.$number:17946 -rpc-addr=127.0.0.$number:17373 -log-level=err $*"
 }
 
+# The agents have default stores, which must not be the developer's.
+STATE_DIRECTORY=$(mktemp -d)
+export STATE_DIRECTORY
+
 "$serf" $(agent 1) >"$directory/log" &
 first=$!
 "$serf" $(agent 2 -retry-join=127.0.0.1:17946) >"$directory/log" &
 second=$!
 home=$(mktemp -d)
-trap 'kill $first $second; rm -rf "$home"' EXIT
+trap 'kill $first $second; rm -rf "$home" "$STATE_DIRECTORY"' EXIT
 "$serf" init "-dir=$home" -node=n7 -bind=127.0.0.7:17946 >"$directory/log" 2>&1
 sleep 1
 echo "[\"$("$serf" keygen)\"]" >"$directory/keyring"

@@ -256,11 +256,6 @@ internal sealed class SimWorld
                 return "not passed: " + remaining;
             }
 
-            if (Now - begun > Options.ExamBound / 2)
-            {
-                Events.ExchangeUnrelayed();
-            }
-
             RunUntil(Now + _agreementInterval);
         }
 

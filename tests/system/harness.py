@@ -107,9 +107,11 @@ class Daemon:
         return self._process
 
     def spawn(self, *words: Word) -> None:
+        # An agent's default store is in ROOT too.
+        environment = {**os.environ, "STATE_DIRECTORY": str(self.log.parent.resolve())}
         with self.log.open("ab") as log:
             self._process = subprocess.Popen(
-                words, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.log.parent)
+                words, stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.log.parent, env=environment)
 
     def check_running(self) -> None:
         if self.process.poll() is not None:

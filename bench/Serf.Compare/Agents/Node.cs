@@ -20,6 +20,7 @@ internal sealed class Node : IDisposable
 
     private readonly byte[] _ip;
     private readonly NodeHome? _home;
+    private readonly string _stateFolder;
 
     /// <param name="binary">The program.</param>
     /// <param name="number">The number from 0 on, which gives the name and the address.</param>
@@ -31,7 +32,14 @@ internal sealed class Node : IDisposable
 
     /// <param name="home">Replaces name, addresses and log level; null for none.</param>
     public Node(Binary binary, int number, NodeHome? home, IEnumerable<string> flags)
+        : this(binary, number, home, flags, Path.Combine(_outputFolder.FullName, $"state-{Guid.NewGuid():n}"))
     {
+    }
+
+    // Measures use the same names, and must not find each other's default stores.
+    private Node(Binary binary, int number, NodeHome? home, IEnumerable<string> flags, string stateFolder)
+    {
+        _stateFolder = stateFolder;
         Binary = binary;
         Number = number;
         _home = home;
@@ -44,7 +52,7 @@ internal sealed class Node : IDisposable
         string[] launcher = home is { Variables: [_, ..] } ? ["env", .. home.Variables] : [];
         string[] words = [.. launcher, binary.Path, "agent", .. settings, .. flags];
         StartedAt = Stopwatch.GetTimestamp();
-        Process = ChildProcess.Start(words, OutputPath);
+        Process = ChildProcess.Start(words, OutputPath, "STATE_DIRECTORY=" + stateFolder);
     }
 
     /// <summary>A directory that is deleted at the end of the program.</summary>
@@ -99,7 +107,7 @@ internal sealed class Node : IDisposable
     public Node KillAndRestart(params string[] flags)
     {
         Process.Dispose();
-        return new Node(Binary, Number, _home, flags);
+        return new Node(Binary, Number, _home, flags, _stateFolder);
     }
 
     /// <summary>Deletes the output of all agents.</summary>

@@ -49,11 +49,13 @@ internal sealed unsafe class ChildProcess : IDisposable
 
     /// <param name="words">The program and its arguments.</param>
     /// <param name="outputPath">The file for standard output and standard error.</param>
-    public static ChildProcess Start(IReadOnlyList<string> words, string outputPath) => Start(words, outputPath, -1);
+    /// <param name="variables">More entries of its environment.</param>
+    public static ChildProcess Start(IReadOnlyList<string> words, string outputPath, params string[] variables) =>
+        Start(words, outputPath, -1, variables);
 
     /// <param name="words">The program and its arguments.</param>
     /// <param name="output">A descriptor for standard output and standard error.</param>
-    public static ChildProcess Start(IReadOnlyList<string> words, int output) => Start(words, null, output);
+    public static ChildProcess Start(IReadOnlyList<string> words, int output) => Start(words, null, output, []);
 
     /// <summary>Kills all children and prevents further starts.</summary>
     public static void EndAll()
@@ -102,10 +104,10 @@ internal sealed unsafe class ChildProcess : IDisposable
         return HasEnded;
     }
 
-    private static ChildProcess Start(IReadOnlyList<string> words, string? outputPath, int output)
+    private static ChildProcess Start(IReadOnlyList<string> words, string? outputPath, int output, string[] variables)
     {
         byte** arguments = Texts(words);
-        byte** environment = Texts(_environment);
+        byte** environment = Texts([.. _environment, .. variables]);
         byte* path = (byte*)Marshal.StringToCoTaskMemUTF8(outputPath);
         try
         {
@@ -196,7 +198,7 @@ internal sealed unsafe class ChildProcess : IDisposable
         {
             string name = (string)variable.Key;
             if (!name.StartsWith("SERF_", StringComparison.Ordinal)
-                && !name.StartsWith("DOTNET_", StringComparison.Ordinal))
+                && !name.StartsWith("DOTNET_", StringComparison.Ordinal) && name != "STATE_DIRECTORY")
             {
                 entries.Add(entry.Clear().Append(name).Append('=').Append(variable.Value).ToString());
             }

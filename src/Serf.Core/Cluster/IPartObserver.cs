@@ -30,6 +30,13 @@ internal interface IPartObserver
     /// <returns>Null if this node may send a user event of this name.</returns>
     EventRejection? RejectionOf(ReadOnlySpan<byte> wireName, byte[]? payload);
 
+    /// <summary>Another live member has an event store, and has reported no error of its disk.</summary>
+    bool HasOtherWorkingStore { get; }
+
+    /// <summary>The default store is from another cluster, which this one must not hear of.</summary>
+    /// <param name="time">The event clock at the start. Later events are of this agent, and stay.</param>
+    void OnClusterChanged(ulong time, Instant now);
+
     /// <summary>The sum over the table of kept events, for a state exchange.</summary>
     ulong KeptSum { get; }
 

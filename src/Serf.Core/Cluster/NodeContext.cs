@@ -80,6 +80,9 @@ internal sealed class NodeContext
     /// <summary>Null when the node keeps no snapshot.</summary>
     public SnapshotLog? Snapshot { get; init; }
 
+    /// <inheritdoc cref="Store.StoreOptions.IsDefault"/>
+    public bool HasDefaultStore { get; init; }
+
     public LifecycleState State { get; set; }
 
     /// <summary>The node's own tags.</summary>

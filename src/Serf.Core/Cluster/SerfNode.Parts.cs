@@ -27,6 +27,7 @@ internal sealed partial class SerfNode : IPartObserver
         Kept.Exchange.OnMemberChanged(now);
         Kept.Copies.Wake(now);
         JobCopies.Wake(now);
+        _events.Stored?.Return.OnMembersChanged(now);
         if (member.Name == Name)
         {
             Kept.Requests.Wake(now);
@@ -41,6 +42,15 @@ internal sealed partial class SerfNode : IPartObserver
 
     EventRejection? IPartObserver.RejectionOf(ReadOnlySpan<byte> wireName, byte[]? payload) =>
         RejectionOfKept(wireName, payload) ?? _workQueue.RejectionOf(wireName) ?? RejectionOfOnlyCopy(wireName);
+
+    bool IPartObserver.HasOtherWorkingStore => Health.HasOtherWorkingStore;
+
+    void IPartObserver.OnClusterChanged(ulong time, Instant now)
+    {
+        _workQueue.ForgetEarlierAgents(time, now);
+        Kept.ForgetEarlierAgents(now);
+        _once.ForgetEarlierAgents();
+    }
 
     ulong IPartObserver.KeptSum => Kept.Table.Sum;
 

@@ -102,7 +102,8 @@ internal sealed class UserEventState(EventBuffer buffer)
     public static ulong ArrivalTime(ulong clusterTime, bool replays) =>
         clusterTime - (replays ? ulong.Min(clusterTime, Limits.PeerEventTimeCount) : 0);
 
-    public EventVerdict Offer(UserEvent userEvent) => Buffer.Offer(
+    /// <param name="isWithheld">No state exchange carries the event.</param>
+    public EventVerdict Offer(UserEvent userEvent, bool isWithheld = false) => Buffer.Offer(
         userEvent.LamportTime, userEvent.WireName.Span, userEvent.Payload, Clock.Time, out _,
-        isCopy: userEvent.Origin.FirstTime > 0);
+        isCopy: isWithheld || userEvent.Origin.FirstTime > 0);
 }

@@ -56,6 +56,9 @@ internal sealed class SwimContext
     /// </summary>
     public Instant Now { get; set; }
 
+    /// <summary>This node's metadata in the state that was merged last; null if that had no record of it.</summary>
+    public byte[]? OwnMetaAtPeer { get; set; }
+
     /// <summary>The packet that is being handled, if any.</summary>
     public IncomingPacket Packet { get; }
 

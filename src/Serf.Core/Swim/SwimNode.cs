@@ -154,6 +154,9 @@ internal sealed class SwimNode : IGossipNode
     /// <summary>The peer's state of the layer above, while this node writes its answer.</summary>
     public ReadOnlySpan<byte> AnsweredState => _exchange.ServedUserState;
 
+    /// <inheritdoc cref="SwimContext.OwnMetaAtPeer"/>
+    public byte[]? OwnMetaAtPeer => _node.OwnMetaAtPeer;
+
     /// <inheritdoc cref="PushPullExchange.DialledPeer"/>
     public NodeAddress? DialledPeer => _exchange.DialledPeer;
 

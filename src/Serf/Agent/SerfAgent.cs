@@ -83,7 +83,6 @@ internal sealed class SerfAgent
         AgentOptions options, AgentNetwork network, GossipKeys keys, AgentLog log, IMetrics metrics,
         AgentNotices notices)
     {
-        _options = options;
         _log = log;
         _notices = notices;
         _log.Write(LogLevel.Info, "agent: Serf agent starting");
@@ -93,7 +92,14 @@ internal sealed class SerfAgent
         Keyring? keyring = Validate(options, serfOptions, keys);
         ClusterFile.ThrowIfForeign(ClusterFile.PathOf(options.Config), options.Get(Settings.KeyringFile));
         _snapshot = AgentSnapshot.Open(options, log, metrics);
-        _store = AgentStore.Open(options, log, log.Console.Output);
+        _store = AgentStore.Open(options, log, log.Console.Output, out string? storeError);
+        if (storeError is not null)
+        {
+            serfOptions = serfOptions with { StoreError = storeError, UnservedQueues = options.QueueNames };
+            options = options.WithoutStore(warning => log.Write(LogLevel.Warn, "agent: " + warning));
+        }
+
+        _options = options;
 
         // Without a store, handlers wait for no file but the signatures.
         Action<Action> runOnDisk = NewDiskQueue("signatures");
@@ -125,15 +131,7 @@ internal sealed class SerfAgent
         (_node, _loop, _joins) = (_router.Node, _router.Loop, _router.Joins);
         _store?.Start(_loop, Handlers);
         _tags = new AgentTags(options, _node, _loop, log);
-        if (_store is not null)
-        {
-            StateDirectory directory = new(options.Get(Settings.EventStore), ReportStateError);
-            _router.Link.OpenRecords(directory, BootId.Read(), log);
-            _router.Link.Results.Open(new(directory, _store.Run, log));
-            _node.Kept.Cluster = ClusterFile.Open(options.Config, log);
-            _node.Kept.Open(directory, NewDiskRunner("kept"), _tags, MonotonicClock.Now);
-        }
-
+        OpenStoredState();
         _address = new AgentAddress(
             network, _effects, _node, log, keys.Exist, address => _joins.ChangeAddress(address));
         _leave = new GracefulLeave(_node, _loop, _joins, Handlers, notices, log);
@@ -156,6 +154,12 @@ internal sealed class SerfAgent
 
     /// <summary>Whether an event store keeps user events, including those that wait for a handler.</summary>
     public bool HasStore => _store is not null;
+
+    /// <summary>A setting names the store. Otherwise the handlers may not be written for one.</summary>
+    public bool HasConfiguredStore => _options.Config.ConfiguredStore.Length > 0;
+
+    /// <summary>The default store could not be opened.</summary>
+    public bool HasLostStore => _node.Options.StoreError is not null;
 
     public HandlerRunner Handlers => _router.Handlers;
 
@@ -477,6 +481,20 @@ internal sealed class SerfAgent
         }
     }
 
+    private void OpenStoredState()
+    {
+        if (_store is null)
+        {
+            return;
+        }
+
+        StateDirectory directory = new(_options.Config.StorePath, ReportStateError);
+        _router.Link.OpenRecords(directory, BootId.Read(), _log);
+        _router.Link.Results.Open(new(directory, _store.Run, _log));
+        _node.Kept.Cluster = ClusterFile.Open(_options.Config, _log);
+        _node.Kept.Open(directory, NewDiskRunner("kept"), _tags, MonotonicClock.Now);
+    }
+
     private SerfNode NewNode(ISerfEffects effects, SerfOptions serfOptions, Keyring? keyring)
     {
         Span<byte> seed = stackalloc byte[8];
@@ -495,12 +513,12 @@ internal sealed class SerfAgent
     {
         HandlerRunner handlers =
             new(callbacks) { Loop = { RpcAddress = _rpcPort.Address, Scheduler = { Gate = gate } } };
-        string path = _store is null ? "" : Path.GetFullPath(_options.Get(Settings.EventStore));
+        string path = _store is null ? "" : Path.GetFullPath(_options.Config.StorePath);
         handlers.Loop.Outputs = new OutputStore(
             _store is null ? "" : path + "/output", id => router.Loop.Post(now => router.Node.OnOutput(id, now)));
         if (_store is not null)
         {
-            handlers.UseStore(_store.Checkpoints);
+            handlers.UseStore(_store.Checkpoints, _store.Events.Options.IsDefault);
             handlers.UseCommands(path + "/commands", _options.Get(Settings.NodeName), callbacks.Interrupted);
         }
 

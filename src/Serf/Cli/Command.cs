@@ -109,7 +109,7 @@ internal sealed class CommandException(string text, bool isUsage = false) : Exce
 internal abstract class Command(FlagSet flags)
 {
     private const string StoreAdvice =
-        "a node from 'serf init' or 'serf join TOKEN' has an event store. Start other agents with -event-store=DIR";
+        "the agent's event store is off, or its log says why it has none. Start it with -event-store=DIR";
 
     /// <summary>The help text, without a final newline.</summary>
     public abstract string Help { get; }

@@ -21,7 +21,7 @@ public sealed class HttpControlTests : BlackboxTest
     [InlineData(true)]
     public void An_event_runs_again_where_it_has_failed(bool hasStore)
     {
-        string[] Store(string name) => hasStore ? [$"-event-store={PathOf(name)}"] : [];
+        string[] Store(string name) => hasStore ? [$"-event-store={PathOf(name)}"] : ["-event-store=off"];
         Agent a = StartWithPort("a", ["-event-handler=user=true", .. Store("a")]);
         Agent b = StartWithPort("b", [$"-event-handler=user=test -e {PathOf("mended")}", $"-join={a.Gossip}", .. Store("b")]);
         StartWithPort("c", [$"-join={a.Gossip}", .. Store("c")]);

@@ -52,7 +52,7 @@ public sealed class NextStepTests : DeployCluster
     [Fact]
     public void An_agent_without_an_event_store_leads_to_one()
     {
-        Agent agent = Keep(new Agent(Binaries.Ours, "plain", NextAddress(), ["-event-handler=user=true"])).Started();
+        Agent agent = Keep(new Agent(Binaries.Ours, "plain", NextAddress(), ["-event-store=off", "-event-handler=user=true"])).Started();
         string[][] commands =
         [
             ["event", "-keep", "hello", "v1"], ["event", "-expires=1d", "hello"], ["event", $"-file={Write("file", "x")}", "hello"],

@@ -53,7 +53,8 @@ public sealed class MixedEventTests : MixedTest
     [Fact]
     public void Loss_is_shown_by_info_and_nothing_is_where_there_is_none()
     {
-        Agent agent = Start("n1", "-log-level=err");
+        // With a store, a slow client loses nothing.
+        Agent agent = Start("n1", "-log-level=err", "-event-store=off");
         string before = agent.Run("info");
         Assert.DoesNotContain("loss", before, StringComparison.Ordinal);
         using RpcConnection deaf = agent.Connect();

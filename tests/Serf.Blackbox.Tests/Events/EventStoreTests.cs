@@ -203,7 +203,7 @@ public sealed class EventStoreTests : MixedTest
             while read -r line; do echo "$line" >> '{PathOf("lines")}'; echo ok; done
             """);
         Agent agent = Start(
-            "n0", [$"-event-worker=user:item=sh {script}", .. hasStore ? [$"-event-store={PathOf("events")}"] : (string[])[]]);
+            "n0", [$"-event-worker=user:item=sh {script}", "-event-store=" + (hasStore ? PathOf("events") : "off")]);
         Send(agent, 30);
         string[] lines = AwaitRecorded("lines", 30);
         for (int number = 0; number < 30; number++)

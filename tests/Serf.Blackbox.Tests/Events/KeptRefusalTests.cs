@@ -162,7 +162,7 @@ public sealed class KeptRefusalTests : KeptCluster
     [Fact]
     public void An_agent_without_an_event_store_keeps_nothing()
     {
-        Agent web = Start("web", Handler());
+        Agent web = Start("web", "-event-store=off", Handler());
 
         AssertEnds(1, "need an agent with an event store", web.Cli("event", "-keep", "deploy", "v1"));
         Assert.Empty(Recorded("runs"));
@@ -175,7 +175,7 @@ public sealed class KeptRefusalTests : KeptCluster
         RollOut(web, "v1");
         _ = Write("fail-web-v2", "");
         AssertEnds(1, "This version is not kept", Roll(web, "v2", "-batch=1"));
-        Agent bare = Start("bare", $"-join={web.Gossip}");
+        Agent bare = Start("bare", "-event-store=off", $"-join={web.Gossip}");
         bare.AwaitStatuses("bare=alive web=alive", Patience);
 
         CliResult top = bare.Cli("top", "-format=json");

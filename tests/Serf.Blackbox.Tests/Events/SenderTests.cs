@@ -77,7 +77,7 @@ public sealed class SenderTests : MixedTest
     [InlineData(true)]
     public void The_history_and_the_log_have_queries_with_sender_and_result(bool hasStore)
     {
-        string[] store = hasStore ? [$"-event-store={PathOf("store")}"] : [];
+        string[] store = hasStore ? [$"-event-store={PathOf("store")}"] : ["-event-store=off"];
         Agent hub = Start("hub", ["-event-handler=query:good=echo yes", "-event-handler=query:bad=exit 3", .. store]);
         Agent web = Start("web1", $"-join={hub.Gossip}");
         web.Run("query", "good", "v4");

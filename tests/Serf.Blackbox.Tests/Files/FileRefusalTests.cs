@@ -160,7 +160,7 @@ public sealed class FileRefusalTests : FileCluster
     public void A_node_without_an_event_store_neither_sends_nor_runs()
     {
         Agent ci = Node("ci", null);
-        Agent bare = Joined(new Agent(Binaries.Ours, "bare", NextAddress(), [Handler()]), ci);
+        Agent bare = Joined(new Agent(Binaries.Ours, "bare", NextAddress(), ["-event-store=off", Handler()]), ci);
 
         AssertEnds(1, "event store", Deploy(bare, Archive(), "deploy", "v1"));
         AssertEnds(1, "bare.*event store", Deploy(ci, Archive(), "deploy", "v2"));

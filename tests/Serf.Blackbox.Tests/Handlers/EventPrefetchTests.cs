@@ -230,7 +230,7 @@ public sealed class EventPrefetchTests : MixedTest
 
     private Agent Life(bool hasStore, string words = "", params string[] flags)
     {
-        string[] store = hasStore ? [$"-event-store={PathOf("events")}"] : [];
+        string[] store = hasStore ? [$"-event-store={PathOf("events")}"] : ["-event-store=off"];
         string config = Configure($"user:e,prefetch:4{words}={Command}");
         return Keep(new Agent(Binaries.Ours, "n0", Address, [$"-config-file={config}", .. store, .. flags])).Started();
     }

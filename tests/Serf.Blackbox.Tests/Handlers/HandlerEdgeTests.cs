@@ -101,7 +101,9 @@ public sealed class HandlerEdgeTests : BlackboxTest
     public void Handlers_that_are_replaced_while_one_runs_are_those_of_the_next_event()
     {
         string config = Write("c.json", $"{{ \"event_handlers\": [\"user={Waiting()}\"] }}");
-        Agent agent = Start("n1", $"-config-file={config}");
+
+        // With a store, the new command takes the place of the old one, and waits for its run.
+        Agent agent = Start("n1", "-event-store=off", $"-config-file={config}");
         agent.Run("event", "-coalesce=false", "first");
         AwaitRecorded("begun", 1);
 

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Diagnostics;
 using System.IO;
 using System.Linq;
+using System.Text.RegularExpressions;
 using Serf.Blackbox.Harness;
 using Xunit;
 
@@ -40,8 +41,9 @@ public sealed class HandlerTests : BlackboxTest
 
         agent.Run("event", "-coalesce=false", "deploy", "v7");
         Assert.Equal(
-            $"OF_THE_AGENT=kept;SERF_EVENT=user;{self}SERF_SENDER=hub;{tags}SERF_USER_EVENT=deploy;SERF_USER_LTIME=1;\nv7\n[end]",
-            AwaitDump("user", 1));
+            $"OF_THE_AGENT=kept;SERF_EVENT=user;SERF_EVENT_ATTEMPT=1;SERF_EVENT_ID=*;SERF_EVENT_TIME=*;"
+            + $"{self}SERF_SENDER=hub;{tags}SERF_USER_EVENT=deploy;SERF_USER_LTIME=1;\nv7\n[end]",
+            Regex.Replace(AwaitDump("user", 1), "(?<=SERF_EVENT_(ID|TIME)=)[^;]+", "*"));
         agent.Run("event", "-coalesce=false", "newline", "ends with newline\n");
         Assert.EndsWith("SERF_USER_LTIME=2;\nends with newline\n[end]", AwaitDump("user", 2), StringComparison.Ordinal);
         agent.Run("event", "-coalesce=false", "none");
@@ -209,10 +211,11 @@ public sealed class HandlerTests : BlackboxTest
     }
 
     [Fact]
-    public void Every_matching_filter_runs_its_command()
+    public void Without_a_store_every_matching_filter_runs_its_command()
     {
         Agent agent = Start(
             "n1",
+            "-event-store=off",
             $"-event-handler=user:a,query:b,member-join={Recorder("listed")}",
             $"-event-handler=user,user:a={Recorder("twice")}",
             $"-event-handler=*={Recorder("all")}");
@@ -308,6 +311,9 @@ public sealed class HandlerTests : BlackboxTest
         }
 
         Assert.Equal(RunCount, new FileInfo(PathOf("count")).Length);
+
+        // The store may have opened its journal since.
+        before++;
         Eventually.True(
             $"{before} open files as before",
             TimeSpan.FromSeconds(5),

@@ -151,6 +151,7 @@ public abstract class BlackboxTest : IDisposable
 
         TestUser.End();
         HandlerFolder.Delete(Folder);
+        StateHome.Release();
         GC.SuppressFinalize(this);
     }
 

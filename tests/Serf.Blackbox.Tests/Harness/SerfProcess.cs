@@ -69,6 +69,7 @@ public sealed partial class SerfProcess : IDisposable
             start.Environment.Remove(name);
         }
 
+        start.Environment[StateHome.Variable] = StateHome.Current;
         if (TestUser.Home is { } home)
         {
             start.Environment["HOME"] = home;

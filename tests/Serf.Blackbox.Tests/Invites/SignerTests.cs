@@ -115,7 +115,7 @@ public sealed class SignerTests : InviteTest
     [Fact]
     public void A_reload_cannot_add_signers_to_an_agent_that_started_without_an_event_store()
     {
-        string file = Write("c.json", "{}");
+        string file = Write("c.json", """{ "event_store": "off" }""");
         Agent agent = Keep(new Agent(Binaries.Ours, "n1", NextAddress(), [$"-config-file={file}"])).Started();
         Write("c.json", $$"""{ "run_signers": ["anna:{{Key(1)}}"], "event_store": "{{PathOf("events")}}" }""");
 

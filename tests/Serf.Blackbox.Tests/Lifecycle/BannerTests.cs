@@ -33,6 +33,7 @@ public sealed partial class BannerTests : BlackboxTest
             ==> Log data will now stream in as it occurs:
 
                 TIME [INFO] agent: Serf agent starting
+                TIME [INFO] agent: Storing events in {StateHome.StoreOf("n1")}
                 TIME [INFO] serf: EventMemberJoin: n1 {agent.Address}
                 TIME [INFO] agent: Received event: member-join
                 TIME [INFO] agent.ipc: Accepted client: CLIENT
@@ -96,8 +97,9 @@ public sealed partial class BannerTests : BlackboxTest
         Agent agent = Start("n1", "-advertise=8.8.8.8");
         agent.Process.WaitForOutput("EventMemberJoin: n1 8.8.8.8\n");
 
-        string expected = """
+        string expected = $"""
                 TIME [INFO] agent: Serf agent starting
+                TIME [INFO] agent: Storing events in {StateHome.StoreOf("n1")}
                 TIME [WARN] memberlist: Binding to public address without encryption!
                 TIME [INFO] serf: EventMemberJoin: n1 8.8.8.8
 

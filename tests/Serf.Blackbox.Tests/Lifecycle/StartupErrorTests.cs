@@ -201,7 +201,8 @@ public sealed class StartupErrorTests : BlackboxTest
             result.Output);
         string[] lines = result.ErrorWithoutCopy.Split('\n');
         Assert.Matches("^    [0-9/]{10} [0-9:]{8} \\[INFO\\] agent: Serf agent starting$", lines[0]);
-        Assert.EndsWith($"[INFO] serf: EventMemberJoin: x {address}", lines[1], StringComparison.Ordinal);
+        Assert.EndsWith($"[INFO] agent: Storing events in {StateHome.StoreOf("x")}", lines[1], StringComparison.Ordinal);
+        Assert.EndsWith($"[INFO] serf: EventMemberJoin: x {address}", lines[2], StringComparison.Ordinal);
         Assert.EndsWith("[INFO] agent: shutdown complete", lines[^2], StringComparison.Ordinal);
         Assert.Equal(string.Empty, lines[^1]);
 

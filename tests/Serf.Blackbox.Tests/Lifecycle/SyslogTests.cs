@@ -22,10 +22,12 @@ public sealed class SyslogTests : BlackboxTest
 
             Assert.Equal(
                 [
-                    "<133>TIME serf[ID]: agent: Serf agent starting", "<133>TIME serf[ID]: serf: EventMemberJoin: s IP",
+                    "<133>TIME serf[ID]: agent: Serf agent starting",
+                    $"<133>TIME serf[ID]: agent: Storing events in {StateHome.StoreOf("s")}",
+                    "<133>TIME serf[ID]: serf: EventMemberJoin: s IP",
                     "<133>TIME serf[ID]: agent: Received event: member-join",
                 ],
-                records.Take(3));
+                records.Take(4));
             Assert.Contains(
                 "<134>TIME serf[ID]: agent: Requesting user event send: two\\nlines. Coalesced: true. Payload: \"x\"",
                 records);
@@ -46,7 +48,8 @@ public sealed class SyslogTests : BlackboxTest
         theirs = string.Join('\n', theirs).Replace("two\nlines", "two\\nlines", StringComparison.Ordinal).Split('\n');
         Assert.Equal(
             theirs.Where(record => !IsChance(record)).Order(StringComparer.Ordinal),
-            ours.Where(record => !IsChance(record)).Order(StringComparer.Ordinal));
+            ours.Where(record => !IsChance(record) && !record.Contains("Storing events in", StringComparison.Ordinal))
+                .Order(StringComparer.Ordinal));
     }
 
     [Fact]

@@ -277,7 +277,7 @@ public sealed class OnceTests : BlackboxTest
     public void Errors_go_to_standard_error_with_exit_code_1_and_take_no_key()
     {
         Agent agent = Voter("n0");
-        AssertError("start it with -event-store", Start("plain").Cli("once", "key", "--", "true"));
+        AssertError("start it with -event-store", Start("plain", "-event-store=off").Cli("once", "key", "--", "true"));
         AssertError("refused", agent.Cli("once", $"-rpc-addr={NextAddress()}:{Agent.RpcPort}", "key", "--", "true"));
         AssertError("not found", agent.Cli("once", "-of=1", "key", "--", PathOf("missing")));
         AssertError("Expected KEY -- COMMAND", agent.Cli("once", "key", "-of=1", "--", "true"));

@@ -115,7 +115,7 @@ public sealed class ProcessOneTests : BlackboxTest
 
     private void EndWithHandlers(Stopwatch watch, bool hasStore)
     {
-        string store = hasStore ? PathOf(Path.GetRandomFileName()) : "";
+        string store = hasStore ? PathOf(Path.GetRandomFileName()) : "off";
         Array.ForEach(["begun", "slow", "asked"], file => File.Delete(PathOf(file)));
         Agent agent = StartFirst($"-event-handler=user:slow=echo >> {PathOf("begun")}; sleep 1.3; {Recorder("slow")}",
             $"-event-handler=user:asked=trap 'echo >> {PathOf("asked")}; exit' TERM; echo >> {PathOf("begun")}; "

@@ -191,7 +191,7 @@ public sealed class ResultTests : MixedTest
     public void What_cannot_end_is_not_waited_for()
     {
         string endless = $"while [ -d {Folder} ]; do sleep 0.1; done";
-        Agent agent = Start("n0", $"-event-handler=user:deploy={endless}");
+        Agent agent = Start("n0", "-event-store=off", $"-event-handler=user:deploy={endless}");
         CliResult unknown = agent.Cli("event", "-retry=7-0123456789abcdef");
         Assert.Equal((1, "n0: does not know the event"), (unknown.ExitCode, unknown.Output.Split('\n')[1]));
 
@@ -259,7 +259,7 @@ public sealed class ResultTests : MixedTest
             .Select(line => JsonNode.Parse(line)!)
             .Where(entry => (string)entry["kind"]! == "event")
             .Select(entry => (string)entry["id"]!)];
-        Assert.InRange(ids.Length, 900, 1000);
+        Assert.Equal(1201, ids.Length);
         Assert.Equal(ids.Length, ids.Distinct().Count());
     }
 

@@ -308,7 +308,8 @@ public sealed class SigningTests : MixedTest
                 $"-config-file={PathOf("signers.json")}",
                 $"-event-handler={events}=sh {PathOf("run.sh")}",
                 HttpPort.Flag(_addresses[name]),
-                .. kind == "memory" ? (string[])[] : [$"-{(kind == "store" ? "event-store" : kind)}={PathOf($"{name}.{kind}")}"],
+                "-event-store=" + (kind == "store" ? PathOf($"{name}.store") : "off"),
+                .. kind == "snapshot" ? [$"-snapshot={PathOf($"{name}.snapshot")}"] : (string[])[],
                 .. joined is null ? (string[])[] : [$"-join={joined.Gossip}"],
                 .. flags,
             ])).Started();

@@ -74,7 +74,7 @@ public sealed class ClearQueueTests : BlackboxTest
     public void Skipping_counts_the_events_of_each_name(bool hasStore)
     {
         string handler = $"-event-handler=user={Command}";
-        Agent agent = hasStore ? Start("n1", Store, handler) : Start("n1", handler);
+        Agent agent = hasStore ? Start("n1", Store, handler) : Start("n1", "-event-store=off", handler);
         Send(agent, "purge", "held");
         AwaitRecorded("begun", 1);
         Send(agent, "purge", "a");

@@ -94,7 +94,7 @@ public sealed class DelaySenderTests : BlackboxTest
         AssertFails("-delay is for jobs", agent.Cli("event", "-delay=1s", "-keep", "mail"));
         AssertFails("-delay is for jobs", agent.Cli("event", "-delay=1s", "-retry=1-0000000000000001"));
         AssertFails("0 to 100 days", SendWithPython(agent, "-1"));
-        AssertFails("has no event store", Start("bare").Cli("event", "-delay=1s", "mail"));
+        AssertFails("has no event store", Start("bare", "-event-store=off").Cli("event", "-delay=1s", "mail"));
         Assert.All(
             ["news?delay=1s", "mail?delay=", "mail?delay=5", "mail?delay=-1s", "mail?delay=2401h", "mail?delay=1s&delay=2s"],
             (string path) => Assert.Equal(400, port.Post("/v1/event/" + path, "x").Status));

@@ -71,7 +71,7 @@ public sealed class KeptEventTests : QueueTest
     public void An_agent_without_a_store_refers_to_those_with_one()
     {
         Agent store = Life("n0", null);
-        Agent plain = Start("plain", $"-join={store.Gossip}");
+        Agent plain = Start("plain", "-event-store=off", $"-join={store.Gossip}");
         AwaitWhole(store, plain);
 
         // The node learns of the store with its first hello.

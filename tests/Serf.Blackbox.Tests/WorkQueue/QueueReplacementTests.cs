@@ -158,7 +158,7 @@ public sealed class QueueReplacementTests : QueueTest
     public void A_sender_without_a_store_is_refused_when_the_stores_are_full()
     {
         Agent store = Life("store", null, $"-config-file={Write("small.json", """{"event_store_size": "1MiB"}""")}");
-        Agent sender = Start("sender", $"-join={store.Gossip}");
+        Agent sender = Start("sender", "-event-store=off", $"-join={store.Gossip}");
         AwaitWhole(store, sender);
         Eventually.True("the queue exists", Patience, () => store.Cli("queue", "-create", "queue").ExitCode == 0);
         using RpcConnection client = sender.Connect();
@@ -275,7 +275,7 @@ public sealed class QueueReplacementTests : QueueTest
     public void A_sender_without_a_store_and_handlers_does_not_wait_for_itself()
     {
         Agent worker = Life("worker", null, "-event-handler=one:queue=sleep 0.3");
-        Agent sender = Start("sender", $"-join={worker.Gossip}");
+        Agent sender = Start("sender", "-event-store=off", $"-join={worker.Gossip}");
         AwaitOutput(sender, "WAITING", "queue");
 
         CliResult result = sender.Cli("event", "-wait=10s", "-coalesce=false", "queue", "a");

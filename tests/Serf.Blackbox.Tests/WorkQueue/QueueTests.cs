@@ -175,7 +175,7 @@ public sealed class QueueTests : QueueTest
     }
 
     [Theory]
-    [InlineData("needs an event store", "-event-handler=one:queue=true")]
+    [InlineData("needs an event store", "-event-store=off", "-event-handler=one:queue=true")]
     [InlineData("cannot have no-repeat", "-event-store=events", "-event-handler=one:queue,no-repeat=true")]
     [InlineData("one:NAME", "-event-store=events", "-event-handler=one=true")]
     [InlineData("protocol version 3", "-event-store=events", "-protocol=2", "-event-worker=one:queue=true")]

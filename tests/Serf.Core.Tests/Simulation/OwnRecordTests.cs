@@ -49,28 +49,6 @@ public sealed class OwnRecordTests
         Assert.Equal(complaint is null ? 1 : 0, _excuses[NodeExcuses.OutOfOrderBeforeMeeting]);
     }
 
-    [Theory]
-    [InlineData(0, 10, 0, false)]
-    [InlineData(0, 10, 5, false)]
-    [InlineData(0, 10, 6, true)]
-    [InlineData(0, 101, 0, true)]
-    [InlineData(101, 10, 0, true)]
-    public void Two_stores_are_made_to_meet_only_if_most_nodes_cannot_pass_their_event_on(
-        ulong floorOfOthers, ulong othersMetAt, int storelessCount, bool cannotSpread)
-    {
-        object[] others = ["a", "b", "c"];
-        StoredEventChecker checker = new(isOrdered: true, _meetings, _excuses)
-        {
-            FloorOf = store => others.Contains(store) ? floorOfOthers : 0,
-            WholeSince = static () => SimWorld.Origin,
-            Knows = static (_, _) => true,
-        };
-        _meetings.Meet("holder", "node")(10);
-        Array.ForEach(others, other => _meetings.Meet("holder", other)(othersMetAt));
-
-        Assert.Equal(cannotSpread, checker.CannotSpread("holder", 100, ["holder", "node", .. others], storelessCount));
-    }
-
     [Fact]
     public void A_power_failure_forgives_a_repeat_but_no_run_that_is_owed_or_was_cut_short()
     {

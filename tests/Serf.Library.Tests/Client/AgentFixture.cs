@@ -34,6 +34,10 @@ internal sealed class AgentFixture(string program) : ClusterFixture
         {
             flags.Add($"-event-store={agent.Folder}/store");
         }
+        else if (Capabilities.HasFlag(Capabilities.Claims))
+        {
+            flags.Add("-event-store=off");
+        }
 
         await agent.StartAsync(flags);
         ISerfCluster client = await ConnectAsync(new() { Address = agent.RpcAddress });

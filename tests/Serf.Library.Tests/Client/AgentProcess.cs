@@ -78,6 +78,7 @@ internal sealed class AgentProcess : IDisposable
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
+            Environment = { ["STATE_DIRECTORY"] = Folder },
         };
         _process?.Dispose();
         _process = Process.Start(start)!;

@@ -28,7 +28,7 @@ public sealed class HandledEventTests : IAsyncDisposable
     {
         (AgentProcess seed, ISerfCluster sender) = await StartAsync();
         AgentProcess agent = _fixture.NewAgent("b");
-        await agent.StartAsync(hasStore ? [$"-event-store={agent.Folder}/store"] : []);
+        await agent.StartAsync(hasStore ? [$"-event-store={agent.Folder}/store"] : ["-event-store=off"]);
         await agent.JoinAsync(seed.GossipAddress);
         await using (TestHost host = await StartHostAsync("Agent=" + agent.RpcAddress))
         {

@@ -152,7 +152,7 @@ public sealed class MissedEventTests : IAsyncDisposable
     public async Task Another_store_or_none_is_one_gap(bool hasStore)
     {
         (ISerfCluster client, IEventSubscription events) = await StartAsync();
-        _flags[1] = hasStore ? $"-event-store={Store}2" : _flags[0];
+        _flags[1] = hasStore ? $"-event-store={Store}2" : "-event-store=off";
         ISerfCluster sender = await RestartAloneAsync(client);
         await sender.PublishAsync("e", "unknown");
         await sender.PublishAsync("e", "unknown too");

@@ -41,6 +41,7 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
             Retries = Machine.Retries,
             Gate = agent.Gate,
         };
+        _scheduler.Table.HasDefaultStore = Machine.HasDefaultStore;
         _scheduler.Table.Checkpoints = agent.Store is null ? null : Machine.Checkpoints;
         Processes = new AgentProcesses(agent, _scheduler);
     }

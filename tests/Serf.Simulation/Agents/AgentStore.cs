@@ -25,7 +25,10 @@ internal sealed class AgentStore : IKeptHost, IStoreRunner, IStoredResults
     {
         (_agent, Machine machine) = (agent, agent.Machine);
         _thread = Lane.ToDisk(machine.Cluster.World, host);
-        StoreOptions options = new() { Node = host.Name, AgeMax = machine.StoreAge, SizeMax = machine.StoreSize };
+        StoreOptions options = new()
+        {
+            Node = host.Name, IsDefault = machine.HasDefaultStore, AgeMax = machine.StoreAge, SizeMax = machine.StoreSize,
+        };
         Events = StoreLoader.Open(machine.Store!, options, host);
         Votes = new VoteStore(
             machine.Votes,

@@ -112,6 +112,9 @@ internal sealed class Machine
     /// <summary>Null without an event store.</summary>
     public StoreDisk? Store { get; set; }
 
+    /// <summary>The agent has no options for its <see cref="Store"/>. Otherwise it is one from <c>serf init</c>.</summary>
+    public bool HasDefaultStore { get; set; }
+
     public SimDisk? Snapshot { get; private set; }
 
     public FileDisk Files { get; }

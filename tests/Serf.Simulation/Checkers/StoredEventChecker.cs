@@ -33,12 +33,6 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
     /// <summary>The first node takes the second for alive, and that one runs.</summary>
     public required Func<object, object, bool> Knows { get; init; }
 
-    /// <summary>
-    /// The two stores of the last complaint of <see cref="Missing"/>, if most nodes cannot pass the event on
-    /// (<see cref="CannotSpread"/>). Otherwise null.
-    /// </summary>
-    public (object Node, object Holder)? Unrelayed { get; private set; }
-
     private readonly Dictionary<int, (object Sender, Instant At)> _sent = [];
     private readonly Dictionary<object, NodeLog> _logs = new(ReferenceEqualityComparer.Instance);
 
@@ -184,12 +178,10 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
         return Add(node, log, arrival, now);
     }
 
-    /// <param name="storelessCount">Nodes that run without a store.</param>
     /// <param name="used">Gets the excuses.</param>
     /// <returns>An event that one store has, and owes to another one that lacks it; or null.</returns>
-    public string? Missing(IReadOnlyList<(object Node, EventStore Store)> running, int storelessCount, ExcuseTally used)
+    public string? Missing(IReadOnlyList<(object Node, EventStore Store)> running, ExcuseTally used)
     {
-        Unrelayed = null;
         Dictionary<int, List<(object Holder, ulong Time)>> copies = [];
         foreach ((object holder, EventStore store) in running)
         {
@@ -211,11 +203,6 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
                 if (shared.Find(copy => copy.Time >= Math.Max(FloorOf(copy.Holder), FloorOf(node)))
                     is ({ } holder, ulong time))
                 {
-                    if (CannotSpread(holder, time, [.. running.Select(one => one.Node)], storelessCount))
-                    {
-                        Unrelayed = (node, holder);
-                    }
-
                     return $"{holder} has event {number} of time {time}, and {node} has not, "
                         + $"although they have met at time {since[holder]}";
                 }
@@ -225,16 +212,6 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
         }
 
         return null;
-    }
-
-    /// <summary>
-    /// Most nodes cannot fetch an event of this time from its holder: they have no store, have dropped that time, or
-    /// share only a later past with the holder.
-    /// </summary>
-    public bool CannotSpread(object holder, ulong time, IReadOnlyList<object> stores, int storelessCount)
-    {
-        int refusingCount = stores.Count(store => time < FloorOf(store) || time < meetings.Since(store, holder));
-        return refusingCount + storelessCount > (stores.Count + storelessCount) / 2;
     }
 
     private bool Offers(object holder, object node, StoredArrival arrival) =>

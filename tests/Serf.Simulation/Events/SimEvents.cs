@@ -214,7 +214,7 @@ internal sealed class SimEvents
 
         // Only the last attempt counts.
         ExcuseTally excuses = new();
-        string? missing = Damaged(stores) ?? _stored.Missing(stores, running.Count, excuses) ?? MissingEqual(stores)
+        string? missing = Damaged(stores) ?? _stored.Missing(stores, excuses) ?? MissingEqual(stores)
             ?? Unhandled(stores, excuses);
         if (missing is null)
         {
@@ -222,18 +222,6 @@ internal sealed class SimEvents
         }
 
         return missing;
-    }
-
-    /// <summary>
-    /// The examination has time for an event to spread from store to store. If most cannot take it, only a direct state
-    /// exchange brings it, and a node chooses each partner at random. So this starts that exchange.
-    /// </summary>
-    public void ExchangeUnrelayed()
-    {
-        if (_stored.Unrelayed is ({ } node, { } holder) && HostOf(node) is { } host && HostOf(holder) is { } source)
-        {
-            host.Enter(() => host.Serf.Swim.PushPull(source.Address, join: false, _world.Now));
-        }
     }
 
     private SimHost? HostOf(object store) => _world.Hosts.FirstOrDefault(one => one?.Store == store);

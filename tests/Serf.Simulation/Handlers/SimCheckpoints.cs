@@ -33,8 +33,10 @@ internal sealed class SimCheckpoints(Func<string?> fault, Func<bool> syncFault) 
     public byte[] Open(HandlerCheckpoint checkpoint, IReadOnlyCollection<HandlerKey> configured)
     {
         HandlerKey key = checkpoint.Key;
-        File? file = _files.Find(one => one.Key == key)
-            ?? _files.Find(one => !one.IsRemoved && !configured.Contains(one.Key) && key.IsEditOf(one.Key));
+        List<File> removed = _files.FindAll(one => !one.IsRemoved && !configured.Contains(one.Key));
+        int edited = key.FindEarlier(
+            removed.ConvertAll(one => one.Key), [.. configured.Where(one => !_files.Exists(file => file.Key == one))]);
+        File? file = _files.Find(one => one.Key == key) ?? (edited < 0 ? null : removed[edited]);
         if (file is null)
         {
             file = new File { Key = key };

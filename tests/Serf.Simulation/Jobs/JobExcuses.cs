@@ -65,5 +65,5 @@ internal static class JobExcuses
 
     /// <summary>Its sender keeps no jobs, for lack of a store, and no node that does has received it.</summary>
     public static readonly Excuse UnrunWithoutStore = new(
-        nameof(UnrunWithoutStore), Manual, "a sender needs an event store to keep its jobs until then", Ends, 0.01);
+        nameof(UnrunWithoutStore), Manual, "the sender's agent stores it until then, unless its store is off", Ends, 0.01);
 }

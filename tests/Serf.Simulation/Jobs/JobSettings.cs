@@ -80,7 +80,10 @@ internal sealed class JobSettings
         bool isLate = machine.Slot >= options.FounderCount && !isReplacement;
         int kind = random.Below(isLate ? 9 : 6);
         machine.Retries = new HandlerRetryPolicy(random.Below(3), KeepsOrder: random.Below(2) == 0, TimeSpan.Zero);
-        machine.Store = kind == 8 ? null : machine.Store;
+
+        // A sender without options has the default store, unless it has turned that off.
+        machine.HasDefaultStore = kind == 8;
+        machine.Store = kind == 8 && machine.Slot % 2 == 0 ? null : machine.Store;
         if (kind == 8 || (kind == 0 && machine.Slot > 0 && !isReplacement))
         {
             return 0;

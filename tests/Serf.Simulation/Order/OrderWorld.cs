@@ -84,6 +84,7 @@ internal sealed class OrderWorld
         machine.Retries = machine.Retries with { Count = 0 };
         machine.Handlers.AddRange(Random.Shuffled([.. _handlers]).Skip(Random.Below(4)));
         machine.Scripts = new OrderedScripts(machine);
+        machine.HasDefaultStore = _seed % 3 == 1;
         if (!HasStores)
         {
             machine.Store = null;

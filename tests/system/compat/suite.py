@@ -45,6 +45,9 @@ class Suite:
 
         # Git must not take the repository around the checkout for that of the release.
         self._environment = {**os.environ, "SERF_BINARY": str(program), "GIT_CEILING_DIRECTORIES": str(checkout.parent)}
+
+        # These tests reuse node names side by side, and expect no store unless they name one. No agent can create this.
+        self._environment["STATE_DIRECTORY"] = "/proc/none"
         self._environment.setdefault("DOTNET_ROOT", str(Path(shutil.which("dotnet") or "dotnet").resolve().parent))
         self.tests = [test for project in PROJECTS for test in self._list(project)]
 

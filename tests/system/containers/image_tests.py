@@ -101,6 +101,15 @@ def run_lines() -> None:
     podman("exec", "second", "ls", "/data/snapshot", "/data/events")
 
 
+def event_store() -> None:
+    """A container needs no flag for its event store, and an empty variable turns it off."""
+    start("first")
+    start("second", "-join=first", options=["--env=SERF_EVENT_STORE="])
+    podman("exec", "first", "serf", "event", "-expires=1m", "note")
+    check("events" not in podman("exec", "second", "ls", "-A", "/data").split(), "the store is not off")
+    check(".local" not in podman("exec", "second", "ls", "-A", "/data").split(), "a default store takes its place")
+
+
 def join_token() -> None:
     """A container joins a cluster from `serf init`, follows a rotation, and does not need its token again."""
     podman("run", "-d", "--network=test", "--name=first", "--hostname=first", "--entrypoint=sh", "serf", "-ec",
@@ -174,4 +183,4 @@ def other_targets() -> None:
         check(target in members("first", "left"), f"{target} has not left")
 
 
-TESTS = [start_together, health, restart, stop, run_lines, join_token, beside_server, other_targets]
+TESTS = [start_together, health, restart, stop, run_lines, event_store, join_token, beside_server, other_targets]

@@ -84,6 +84,7 @@ deploy v1 web1 web2 web3
 check 'an agent on the RPC port gets no command that is meant for the service' 'set -e
     serf agent -node=trial -bind=127.0.0.1:7947 >/root/trial.log 2>&1 &
     serf wait -rpc-addr=127.0.0.1:7373
+    [ -e /root/.local/state/serf/stores/trial/head ]
     serf members | grep web1
     su - guest -c "serf leave" 2>&1 | grep "permission denied; run this command with sudo"
     serf leave -rpc-addr=127.0.0.1:7373'

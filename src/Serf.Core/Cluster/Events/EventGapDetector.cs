@@ -70,6 +70,16 @@ internal sealed class EventGapDetector(
     /// <param name="time">Null for the current time.</param>
     public void Reset(ulong? time = null) => _completeTo = time ?? eventState.Clock.Time;
 
+    /// <summary>A peer has raised the event clock, and no event has the times in between.</summary>
+    public void Skip(ulong from, ulong to)
+    {
+        SkipComplete();
+        if (_completeTo >= from)
+        {
+            _completeTo = Math.Max(_completeTo, Math.Min(to, eventState.Clock.Time));
+        }
+    }
+
     public override void Advance(Instant now)
     {
         DueAt = Instant.Never;

@@ -426,8 +426,9 @@ internal sealed class UserEventProcessor(
         // Return an error to the sender, because the alternative is to drop an event that no member has
         // received yet. A node that is alone drops old events, since no member misses them. Early events wait
         // in the store until there is room.
-        return broadcasts.IsFullOfUnsentEvents(encodedSize) && members.HasOtherAlive
-            && stored is not { Unsent.IsHolding: true }
+        bool isFull = broadcasts.IsFullOfUnsentEvents(encodedSize)
+            || (stored is not null && broadcasts.IsFullOfUnsentEvents(LongestSizeOf(message)));
+        return isFull && members.HasOtherAlive && stored is not { Unsent.IsHolding: true }
             ? new EventRejection(
                 EventRejectionKind.Overload, "event queue is full: too many events wait to be sent")
             : null;

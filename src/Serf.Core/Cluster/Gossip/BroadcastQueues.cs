@@ -171,17 +171,13 @@ internal sealed class BroadcastQueues : NodePart
         IsAwaited = userEvent.IsAwaited,
     });
 
-    // The sender's name, and then the origin, is left out if the event fits into a packet only without it, or
-    // if peers would refuse it.
+    // The sender's name is left out if the event fits into a packet only without it, or if peers would refuse it. The
+    // origin always stays, because it has the order and the time limit of the event.
     private UserEventMessage Fitted(UserEventMessage message)
     {
         UserEventMessage plain = message;
         plain.Sender = default;
         plain.IsAwaited = false;
-
-        // Only its origin tells a copy from a new event, and when a delay has begun.
-        bool needsOrigin = EventOrigin.Read(message.Origin).FirstTime > 0 || JobDelay.MayBeIn(message.Name);
-        plain.Origin = needsOrigin ? message.Origin : default;
         int limit = WireCodec.SizeOf(plain) <= MessageSizeMax ? MessageSizeMax : Limits.UserEventSizeMax;
         if (WireCodec.SizeOf(message) > limit)
         {

@@ -27,6 +27,9 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
     /// </summary>
     public IHandlerCheckpoints? Checkpoints { get; set; }
 
+    /// <inheritdoc cref="StoreOptions.IsDefault"/>
+    public bool HasDefaultStore { get; set; }
+
     /// <summary>
     /// The delay between the agent's start and the first retry of a run that an earlier agent left
     /// unfinished.
@@ -254,7 +257,8 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
     {
         if (error is not null)
         {
-            observer.Report(LogLevel.Err, $"agent: {error}");
+            // A default store says once that its disk fails.
+            observer.Report(HasDefaultStore ? LogLevel.Debug : LogLevel.Err, $"agent: {error}");
         }
     }
 
@@ -268,14 +272,15 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
         foreach (HandlerQueue queue in _queues)
         {
             // A handler that was edited continues where it was.
-            HandlerQueue? edited = queue.Source is not null ? queue : previous.Find(
-                old => old.Filters.Count == 0 && old.Source is { } source
-                    && (queue.Client ?? old.Client) is null && queue.Key.IsEditOf(source.Checkpoint.Key));
+            HandlerQueue? edited = queue.Source is not null ? queue : FindEdited(queue, previous);
             HandlerSource? taken = edited?.Source;
             edited?.Source = null;
             queue.Source = taken ?? (queue.TakesJobs
                 ? new JobSlot(host, NewCheckpoint(queue), end, observer.RunOnWorkQueue)
-                : new StoredEventQueue(host, NewCheckpoint(queue), end, InterruptedDelayOf(queue)));
+                : new StoredEventQueue(host, NewCheckpoint(queue), end, InterruptedDelayOf(queue))
+                {
+                    IsOfDefaultStore = HasDefaultStore && queue.Application is null,
+                });
             queue.Source.Filters = queue.Filters;
             queue.Stored?.IsOnce = queue.IsOnce;
             queue.Slot?.StartsProcesses = !queue.IsWorker;
@@ -299,6 +304,16 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
                 stored.Checkpoint.IsRemoved = true;
             }
         }
+    }
+
+    private HandlerQueue? FindEdited(HandlerQueue queue, List<HandlerQueue> previous)
+    {
+        List<HandlerQueue> removed = previous.FindAll(
+            old => old is { Filters.Count: 0, Source: not null } && (queue.Client ?? old.Client) is null);
+        int index = queue.Key.FindEarlier(
+            removed.ConvertAll(static old => old.Source!.Checkpoint.Key),
+            _queues.FindAll(static one => one.Source is null).ConvertAll(static one => one.Key));
+        return index < 0 ? null : removed[index];
     }
 
     // The end of the agent does not end a run in an application, which then has the result.

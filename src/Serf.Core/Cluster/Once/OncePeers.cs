@@ -35,6 +35,18 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, MemberSen
 
     public ClusterMember? Find(ByteString name) => members.Find(name.Span);
 
+    /// <summary>False also for a member that has not sent its status.</summary>
+    public bool HasDefaultStore(ByteString name) =>
+        name == node.Name ? node.HasDefaultStore : StatusOf(name)?.Has(VoterTraits.DefaultStore) == true;
+
+    /// <inheritdoc cref="HasDefaultStore"/>
+    public bool HasConfiguredStore(ByteString name) =>
+        !HasDefaultStore(name) && (name == node.Name || StatusOf(name) is { Id: not 0 });
+
+    /// <summary>Another member has a configured store, and could vote now.</summary>
+    public bool HasFitConfiguredStore() => Live.Exists(member => member.Status == MemberStatus.Alive
+        && HasConfiguredStore(member.Name) && StatusOf(member.Name)!.Has(VoterTraits.Fit));
+
     public bool MayVote(ClusterMember member) => StatusOf(member.Name)?.Id != 0 && !member.LacksStore;
 
     /// <returns>

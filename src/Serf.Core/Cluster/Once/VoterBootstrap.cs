@@ -39,6 +39,9 @@ internal sealed class VoterBootstrap(
     private Instant _askAt;
     private Reset? _reset;
 
+    /// <summary>Most clusters never use <c>serf once</c>, so a default store waits until it is asked.</summary>
+    public bool IsWanted { get; private set; } = !node.HasDefaultStore;
+
     // The only voter has another name now, as a container has after each start.
     private bool IsRenamed => store.Set?.Voters is [{ } only] && only.Id == store.Id && only.Name != Node.Name;
 
@@ -57,15 +60,16 @@ internal sealed class VoterBootstrap(
     }
 
     /// <summary>A member has sent its status.</summary>
-    /// <param name="hasStore">If not, it cannot make the first set, and another member is first.</param>
-    public void HandleStatus(bool hasStore, Instant now)
+    public void HandleStatus(VoterStatus status, Instant now)
     {
+        IsWanted |= status.Id != 0 && status.Has(VoterTraits.WantsReply);
         if (store.Set is null)
         {
             DueAt = now;
         }
 
-        if (!hasStore)
+        // A member without a store cannot make the first set, so another member is first.
+        if (status.Id == 0)
         {
             OnMemberChanged(now);
         }
@@ -74,6 +78,12 @@ internal sealed class VoterBootstrap(
     /// <summary>A call needs voters. If the node is alone, it may become the only one.</summary>
     public void OnCall(in OnceParameters parameters, Instant now)
     {
+        if (!IsWanted)
+        {
+            IsWanted = true;
+            OnMemberChanged(now);
+        }
+
         if (NeedsSet && parameters.VoterCountMin <= 1)
         {
             bool isTold = parameters.VoterCountMin == 1;
@@ -117,7 +127,7 @@ internal sealed class VoterBootstrap(
             AdvanceAlone(now);
         }
 
-        if (store.Set is not null || others.Count == 0)
+        if (store.Set is not null || others.Count == 0 || !IsWanted)
         {
             return;
         }
@@ -180,6 +190,11 @@ internal sealed class VoterBootstrap(
         if (Node.Name.Length <= WinnerSizeMax && store.Error is null)
         {
             voters.Insert(0, gossip.Self);
+        }
+
+        if (voters.Exists(voter => peers.HasConfiguredStore(voter.Name)))
+        {
+            voters.RemoveAll(voter => peers.HasDefaultStore(voter.Name));
         }
 
         List<Voter> servers = voters.FindAll(voter => peers.Find(voter.Name)!.Lifetime != NodeLifetime.Ephemeral);

@@ -64,6 +64,9 @@ internal sealed class GroupCommit(
         disk(NextWrite(), (error, _) => EndWrite(error, waiting));
     }
 
+    /// <summary>The next write replaces the file, because no record says what is gone.</summary>
+    public void Invalidate() => _room = 0;
+
     private Func<string?> NextWrite()
     {
         _room -= Unwritten.Length;

@@ -26,6 +26,9 @@ internal sealed class EventReplay(
     /// </summary>
     private const int SortCountMax = Limits.EventTimeCount + 1;
 
+    // The last state that this node has written was an answer. The peer's state is merged right after that.
+    private bool _hasAnswered;
+
     public bool HasStore => stored is not null;
 
     /// <summary>
@@ -59,6 +62,7 @@ internal sealed class EventReplay(
     {
         if (!eventState.IsContacted)
         {
+            _hasAnswered = node.Swim.IsAnswering;
             early.Meet(isJoined: IsPeerNew);
         }
 
@@ -94,15 +98,39 @@ internal sealed class EventReplay(
     /// <param name="isInside">The join targets the cluster that this node is already in.</param>
     public void Merge(in SerfPushPullView view, bool? ignoresOld, bool isInside, Instant now)
     {
+        ulong clusterTime = LamportClock.Believed(view.EventTime);
+        StoreDigest? digest = ReadDigest(view, now);
+        if (stored is { Return.IsOpen: true })
+        {
+            // A list of join addresses may include this node's own, which shows nothing about the cluster.
+            if (digest?.Node == node.Name)
+            {
+                return;
+            }
+
+            stored.Return.Decide(digest, new FirstPeer(clusterTime, ListsThisNode(view), _hasAnswered), now);
+        }
+
+        // The peer may be about to forget a past that it does not share with this node.
+        if (digest is { IsTentative: true } && !stored!.CatchUp.SharesPastWith(digest))
+        {
+            digest = new StoreDigest { Node = digest.Node, Floor = clusterTime };
+        }
+
+        Merge(view, digest, ignoresOld, isInside, now);
+        stored?.Search.Record(digest, now);
+    }
+
+    private void Merge(in SerfPushPullView view, StoreDigest? digest, bool? ignoresOld, bool isInside, Instant now)
+    {
         ulong before = eventState.Clock.Time;
         eventState.Clock.WitnessClock(view.EventTime);
         ulong clusterTime = LamportClock.Believed(view.EventTime);
-        StoreDigest? digest = ReadDigest(view, now);
         bool isFirst = !eventState.IsContacted;
         eventState.IsContacted = true;
         eventState.ContactedAt = isFirst ? eventState.Clock.Time : eventState.ContactedAt;
         PreviousMembership? stay = isFirst ? eventState.LastStay : null;
-        eventState.MissedFrom ??= FindReturn(isFirst, before, clusterTime, digest);
+        eventState.MissedFrom ??= FindReturn(isFirst, before, clusterTime, digest, now);
         bool isNewcomer = isFirst && eventState.MissedFrom is null && !HasPast;
         if (isNewcomer)
         {
@@ -199,7 +227,7 @@ internal sealed class EventReplay(
 
     private void Add(List<EventBucket?> sent, ref SerfPushPull state)
     {
-        state.Store = stored is null ? default : stored.CatchUp.WriteDigest();
+        state.Store = stored is null ? default : stored.CatchUp.WriteDigest(isTentative: stored.Return.IsOpen);
         state.EventTime = early.ClockWithout;
         state.Events = CollectionsMarshal.AsSpan(sent);
     }
@@ -226,7 +254,7 @@ internal sealed class EventReplay(
     /// <summary>Finds out whether the node was a member of this cluster before its start.</summary>
     /// <param name="digest">The peer's event store.</param>
     /// <returns>The time of the first event that it has missed; null in another cluster.</returns>
-    private ulong? FindReturn(bool isFirst, ulong before, ulong clusterTime, StoreDigest? digest)
+    private ulong? FindReturn(bool isFirst, ulong before, ulong clusterTime, StoreDigest? digest, Instant now)
     {
         if (eventState.LastStay is not { } stay || clusterTime <= stay.EventTime + 1)
         {
@@ -237,8 +265,16 @@ internal sealed class EventReplay(
 
         // If the clock passed the old time among the current members, it was restarted with them.
         bool isAnew = !isFirst && before > stay.EventTime + 1;
-        bool isUnverified = !stay.HasPeers && digest is not null && !stored!.CatchUp.SharesPastWith(digest);
+
+        // A default store has found out before whether this is its cluster.
+        bool isUnverified = !stay.HasPeers && digest is not null && !node.HasDefaultStore
+            && !stored!.CatchUp.SharesPastWith(digest);
         eventState.ResumedStay = !isAnew && !isUnverified && stay.Shares(members, node.Name) ? stay : null;
+        if (eventState.ResumedStay is not null)
+        {
+            stored?.Search.Begin(stay.EventTime + 1, clusterTime - 1, now);
+        }
+
         return eventState.ResumedStay?.EventTime + 1;
     }
 
@@ -275,6 +311,11 @@ internal sealed class EventReplay(
         bool isArrival = isFirst && !HasPast && !stored.Unsent.ArePast;
         catchUp.HandleDigest(digest, times.Before, times.Cluster, isArrival, now);
         stored.Provisional.Check(now);
+        if (!isFirst && digest.BroughtTime > times.Before)
+        {
+            gaps.Skip(times.Before, digest.BroughtTime);
+        }
+
         return true;
     }
 

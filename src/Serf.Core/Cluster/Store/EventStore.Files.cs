@@ -69,7 +69,8 @@ internal sealed partial class EventStore
     {
         ulong total = Sums.TotalFrom(BlockChecksums.BlockOf(Floor));
         StoreStatus status = new(
-            Sums.Changes!, total, Floor, HasDamage, HasDamage ? MissingCount : 0, Start, _segments[^1].First);
+            Sums.Changes!, total, Floor, HasDamage, HasDamage ? MissingCount : 0, Start, _segments[^1].First,
+            DiskError);
         if (status.Changes.Count == 0 && status == _lastStatus)
         {
             return null;
@@ -101,6 +102,7 @@ internal sealed partial class EventStore
     /// <summary>Makes everything written so far survive a power failure.</summary>
     public string? Sync()
     {
+        SavePostponed();
         if (_head.IsUnwritten)
         {
             _ = WriteHead();

@@ -80,7 +80,7 @@ internal sealed partial class EventStore
     }
 
     /// <summary>The directory, which the work queue's journal shares.</summary>
-    internal IStoreDirectory Directory => _directory;
+    internal IStoreDirectory Directory => Fallback?.Disk ?? _directory;
 
     /// <inheritdoc cref="StoreOptions.SizeMax"/>
     internal long SizeMax => _options.SizeMax;
@@ -138,7 +138,7 @@ internal sealed partial class EventStore
     /// </summary>
     /// <param name="now">Milliseconds since 1970.</param>
     /// <param name="areNew">The events are from <see cref="SelectNew"/>.</param>
-    /// <remarks>If an event <see cref="UserEvent.IsOwn"/>, the events are synced too.</remarks>
+    /// <remarks>If an event <see cref="NeedsSync"/>, the events are synced too.</remarks>
     /// <returns>Null, or the reason why they were not written. None of them has a position then.</returns>
     public string? Append(ReadOnlySpan<UserEvent> events, long now, bool areNew = false)
     {
@@ -147,7 +147,7 @@ internal sealed partial class EventStore
         bool syncs = false;
         foreach (UserEvent userEvent in events)
         {
-            syncs |= userEvent.IsOwn;
+            syncs |= NeedsSync(userEvent);
             if (!areNew && !IsInRange(userEvent))
             {
                 continue;
@@ -326,6 +326,7 @@ internal sealed partial class EventStore
     public string? Arrive(ulong since)
     {
         _head.Since = since;
+        _head.IsStale = false;
         return WriteHead();
     }
 

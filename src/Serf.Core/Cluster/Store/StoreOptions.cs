@@ -11,6 +11,15 @@ internal sealed record StoreOptions
     /// <summary>The node that uses the store. It may have had another name before.</summary>
     public required ByteString Node { get; init; }
 
+    /// <summary>
+    /// No setting names the store, so it must do no harm to a user who does not know of it
+    /// (<c>docs/protocol/event-store.md#the-default-store</c>).
+    /// </summary>
+    public bool IsDefault { get; init; }
+
+    /// <summary>A fingerprint of the machine, by which a default store notices a copy; 0 for none.</summary>
+    public ulong Machine { get; init; }
+
     /// <summary>The size limit on disk. Beyond it, the oldest events are dropped.</summary>
     public long SizeMax { get; init; } = SizeDefault;
 

@@ -106,6 +106,20 @@ internal sealed class CompletionIndex(long countMax)
         Count--;
     }
 
+    /// <summary>Forgets the tombstones of jobs before a Lamport time.</summary>
+    public void RemoveBefore(ulong time)
+    {
+        foreach ((ulong block, List<ulong> keys) in _blocks)
+        {
+            int count = keys.FindLastIndex(key => PartsOf(block, key).Time < time) + 1;
+            keys[..count].ForEach(key => Sums.Subtract(block, Mix(key)));
+            keys.RemoveRange(0, count);
+            Count -= count;
+        }
+
+        Floor = 0;
+    }
+
     /// <returns>The completions of a recent job, in the order of their arrival.</returns>
     public JobCompletion[] CompletionsOf(EventId id) => _completions.TryGetValue(id, out Ending first)
         ? _several.GetValueOrDefault(id) ?? [new(id, first.Outcome, first.Node, first.At)]

@@ -36,6 +36,9 @@ internal sealed class JobScanner(
     /// <summary>The table has the jobs of the last agent, except those in a file that awaits its repair.</summary>
     public bool HasReadPast { get; private set; }
 
+    /// <summary>Earlier events of the store are from another cluster.</summary>
+    public ulong FirstPosition { get; set; }
+
     private JobJournal Journal => table.Journal!;
 
     /// <param name="end">The position after the last event at the start.</param>
@@ -442,6 +445,7 @@ internal sealed class JobScanner(
     private void AddScanned(
         List<UserEvent> events, List<JobCompletion> completions, Action<UserEvent, Instant> take, Instant now)
     {
+        events.RemoveAll(one => one.Position < FirstPosition);
         completions.FindAll(static completion => completion.Outcome == JobOutcome.Retimed)
             .ForEach(completion => _retimed[completion.Id] = (ulong)completion.At);
         events.ForEach(one => take(_retimed.TryGetValue(one.Id, out ulong time) ? one.At(time) : one, now));

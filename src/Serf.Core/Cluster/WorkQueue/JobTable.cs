@@ -258,6 +258,32 @@ internal sealed partial class JobTable(long room)
         Journal?.Write(queue);
     }
 
+    /// <summary>Forgets all that earlier agents knew, once their jobs are unlinked.</summary>
+    /// <param name="queues">The names that they knew.</param>
+    /// <param name="position">The end of the event store at this start.</param>
+    /// <param name="time">The event clock at this start.</param>
+    public void ForgetPast(List<JobQueue> queues, ulong position, ulong time)
+    {
+        foreach (JobQueue queue in queues)
+        {
+            queue.Waiting?.Remove(range => range.First < position);
+            queue.Waiting?.RemoveCopies(static _ => true);
+            queue.Withdrawn = null;
+            queue.HandledUntil = 0;
+
+            // A high epoch would undo a deletion in the new cluster, or delete one of its queues.
+            bool isNeeded = queue.IsDeclared && (queue.HasOwnHandler || queue.Count > 0);
+            SetEpoch(queue, isNeeded ? 1UL : 0);
+        }
+
+        Completions.RemoveBefore(time);
+        _keys = null;
+        UnindexedEnd = 0;
+        Journal!.Progress.Workers = [];
+        Journal.FileSize = null;
+        Journal.Sync();
+    }
+
     /// <summary>A handler has received an event of this name. No earlier one is a job if it arrives late.</summary>
     public void RecordHandled(JobQueue queue, ulong time)
     {

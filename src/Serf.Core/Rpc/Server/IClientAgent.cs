@@ -25,6 +25,11 @@ namespace Serf.Rpc.Server;
 /// </summary>
 internal interface IClientAgent
 {
+    /// <summary>
+    /// Other commands wait for the reply to a plain event, as in HashiCorp Serf, although the event waits for a store.
+    /// </summary>
+    bool KeepsReplyOrder => false;
+
     ILog Log { get; }
 
     IMetrics Metrics => NoMetrics.Instance;

@@ -185,13 +185,24 @@ internal sealed partial class RpcSession
 
         ulong sequence = _header.Sequence;
         bool isLate = false;
+        bool holdsCommands = false;
         _isReplyDue = true;
         _agent.UserEvent(request, error =>
         {
             // A client of the original gets the original's header.
             bool isWarned = request.IsChecked && error is null && _agent.HoldsOnlyCopy;
             string? warning = isWarned ? SendWarning.OnlyCopy : null;
-            if (isLate)
+            if (holdsCommands)
+            {
+                _unansweredCount--;
+                _awaitsEvents &= _unansweredCount > 0;
+                Reply(error, sequence, warning);
+                if (!_isClosed)
+                {
+                    Process(_agent.Clock);
+                }
+            }
+            else if (isLate)
             {
                 Reply(error, sequence, warning);
             }
@@ -202,6 +213,8 @@ internal sealed partial class RpcSession
             }
         });
         isLate = true;
+        holdsCommands = _isReplyDue && _agent.KeepsReplyOrder && request is { IsChecked: false, IsChained: false };
+        _unansweredCount += holdsCommands ? 1 : 0;
         _isReplyDue = false;
     }
 

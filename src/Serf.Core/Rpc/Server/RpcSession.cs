@@ -66,6 +66,13 @@ internal sealed partial class RpcSession : IClientSession
     // The agent had no room for the client's last event. It decides that before it takes the next request.
     private bool _wasEventTooMany;
 
+    // Events that later commands wait for (IClientAgent.KeepsReplyOrder), and whether a command does so now.
+    private int _unansweredCount;
+    private bool _awaitsEvents;
+
+    // That command has no body, so no further input starts it.
+    private bool _isCommandHeld;
+
     private int _requestSize;
 
     /// <param name="guard">Shared by all sessions of an agent.</param>
@@ -83,7 +90,7 @@ internal sealed partial class RpcSession : IClientSession
     /// value stays false, because the agent is shutting down.
     /// </summary>
     public bool WantsInput =>
-        !_isClosed && !_isLeft && !_isRunning && NextDeadline == Instant.Never && _output.HasRoom;
+        !_isClosed && !_isLeft && !_isRunning && !_awaitsEvents && NextDeadline == Instant.Never && _output.HasRoom;
 
     public bool AwaitsLeave => _isLeft && _isRunning;
 
@@ -162,6 +169,12 @@ internal sealed partial class RpcSession : IClientSession
 
         _isProcessing = true;
         _now = now;
+        if (_isCommandHeld && WantsInput)
+        {
+            _isCommandHeld = false;
+            TakeBody(default);
+        }
+
         while (WantsInput && TryTakeObject(out ReadOnlySpan<byte> value))
         {
             if (_isBodyNext)
@@ -260,7 +273,9 @@ internal sealed partial class RpcSession : IClientSession
         }
 
         _isBodyNext = command is { HasBody: true };
-        if (!_isBodyNext)
+        _awaitsEvents = _unansweredCount > 0 && command != RpcCommands.Event;
+        _isCommandHeld = _awaitsEvents && !_isBodyNext;
+        if (!_isBodyNext && !_isCommandHeld)
         {
             TakeBody(default);
         }

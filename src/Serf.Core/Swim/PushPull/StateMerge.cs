@@ -31,9 +31,15 @@ internal sealed class StateMerge(
         // Two compared states without a difference have no versions to check.
         bool isEmpty = stream.IsCompared && header.NodeCount == 0;
         string? error = isEmpty ? null : FindError(reader, header.NodeCount, isJoin);
+        node.OwnMetaAtPeer = null;
         for (long index = 0; index < header.NodeCount && error is null; index++)
         {
             NodeRecord record = Next(ref reader);
+            if (node.IsSelf(record.Name))
+            {
+                node.OwnMetaAtPeer = record.Meta.ToArray();
+            }
+
             moves.RecordOldRecord(record, stream.Peer, now);
             Merge(record, stream.IsAccepted ? default : stream.Peer, now);
         }

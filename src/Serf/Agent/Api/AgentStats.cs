@@ -32,6 +32,10 @@ internal sealed class AgentStats(
         "refused_events", "refused_requests", "rpc_records",
     ];
 
+    // HashiCorp Serf has no such section, so a default store shows it only when there is something to say.
+    private bool ShowsStore => hasStore
+        && (!node.HasDefaultStore || node.HasFetchedEvents || options.Config.Has(Settings.EventStoreAge));
+
     /// <summary>Counts a record that a slow client did not get.</summary>
     public void CountDroppedRecord() => _droppedRecordCount++;
 
@@ -46,7 +50,7 @@ internal sealed class AgentStats(
         .. UnlessEmpty(RpcNames.ClockErrors, node.Health.WrongClocks(MonotonicClock.Now)),
         .. UnlessEmpty(RpcNames.DiskErrors, node.Health.DiskErrors()),
         new("event_handlers", HandlerStats()),
-        .. hasStore ? [new("event_store", StoreStats())] : (Section[])[],
+        .. ShowsStore ? [new("event_store", StoreStats())] : (Section[])[],
         .. LossStats(),
         .. node.SignedNamesOfMembers(MonotonicClock.Now) is { Count: > 0 } signed
             ? [new(RpcNames.MemberSigners, AgentOptions.ToTags([new("names", string.Join(' ', signed))]))]

@@ -9,6 +9,9 @@ namespace Serf.Agent.Configuration;
 /// <summary>The settings from one source (a file, the environment or the flags), or from all merged.</summary>
 internal sealed class AgentConfig
 {
+    /// <summary>The value of <c>event_store</c> for an agent without one.</summary>
+    public const string StoreOff = "off";
+
     private readonly Dictionary<Setting, object> _values = [];
 
     // Source locations by setting and item, such as: 'profile' on line 4 of '/etc/serf/a.json'.
@@ -18,6 +21,17 @@ internal sealed class AgentConfig
 
     /// <summary>Whether the node looks for other nodes by itself.</summary>
     public bool FindsPeers => Has(Settings.StartJoin) || Has(Settings.RetryJoin) || Has(Settings.Discover);
+
+    public bool IsStoreOff => Get(Settings.EventStore) == StoreOff;
+
+    /// <summary>The directory of the event store if a setting names it; otherwise empty.</summary>
+    public string ConfiguredStore => IsStoreOff ? "" : Get(Settings.EventStore);
+
+    /// <summary>The directory of the default store; empty if there is another store, or none.</summary>
+    public string DefaultStore { get; set; } = "";
+
+    /// <summary>The directory of the event store; empty for none.</summary>
+    public string StorePath => DefaultStore.Length > 0 ? DefaultStore : ConfiguredStore;
 
     public NodeLifetime Lifetime =>
         Has(Settings.Ephemeral) ? NodeLifetime.Ephemeral

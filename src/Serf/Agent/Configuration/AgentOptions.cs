@@ -29,13 +29,14 @@ internal sealed record AgentOptions
 {
     /// <summary>
     /// The environment variable with the directory of the event store. It applies only if no setting names
-    /// the directory. The packaged service sets it.
+    /// the directory, and turns the store off if it is empty. The packaged service sets it.
     /// </summary>
     public const string EventStoreVariable = "SERF_EVENT_STORE";
 
     private const string UnknownInterface = "route ip+net: no such network interface";
 
-    private const string StoreHint = "Set event_store to a directory, such as -event-store=/var/lib/serf/events";
+    private const string StoreHint =
+        $"Set event_store to a directory, or remove \"off\" or the empty {EventStoreVariable}";
 
     // Minimum retry interval and broadcast timeout.
     private static readonly TimeSpan _oneSecond = TimeSpan.FromSeconds(1);
@@ -70,6 +71,10 @@ internal sealed record AgentOptions
     public bool TakesJobs =>
         EventHandlers.Any(static rule => rule.Filter.IsForJobs);
 
+    /// <summary>The names of the <c>one:</c> handlers.</summary>
+    public List<ByteString> QueueNames =>
+        [.. EventHandlers.Where(static rule => rule.Filter.IsForJobs).Select(static rule => rule.Filter.Name)];
+
     /// <summary>With a key, the node would still send or accept plaintext.</summary>
     public bool AllowsPlaintext =>
         !Get(Settings.EncryptVerifyIncoming) || !Get(Settings.EncryptVerifyOutgoing);
@@ -80,10 +85,14 @@ internal sealed record AgentOptions
 
     public bool RejoinsAfterLeave => Get(Settings.RejoinAfterLeave) || Lifetime == NodeLifetime.Lasting;
 
-    public Signers Signers => field ??= new(Get(Settings.Signers))
+    public Signers Signers
     {
-        OfCommands = Get(Settings.RunSigners).Select(Signer.Of).ToList(),
-    };
+        get => field ??= new(Get(Settings.Signers))
+        {
+            OfCommands = Get(Settings.RunSigners).Select(Signer.Of).ToList(),
+        };
+        private init;
+    }
 
     /// <summary>The keys in <see cref="Signers"/>, with the files that list them.</summary>
     public List<SignerListing> SignerListings { get; init; } = [];
@@ -179,6 +188,24 @@ internal sealed record AgentOptions
         }
     }
 
+    /// <summary>For an agent whose default store is unusable. It also takes the store out of these options.</summary>
+    /// <returns>The options without what needs a store.</returns>
+    public AgentOptions WithoutStore(Action<string> warn)
+    {
+        if (TakesJobs || Config.Has(Settings.RunSigners))
+        {
+            warn("Without an event store, this agent runs no one: handlers and no commands of 'serf run'");
+        }
+
+        Config.DefaultStore = "";
+        Config.Remove(Settings.RunSigners);
+        return this with
+        {
+            EventHandlers = [.. EventHandlers.Where(static rule => !rule.Filter.IsForJobs)],
+            Signers = new(Get(Settings.Signers)),
+        };
+    }
+
     public RetryJoinOptions ToRetryJoinOptions() =>
         new(RetryJoin, Get(Settings.ReplayOnJoin), Get(Settings.RetryInterval), Get(Settings.RetryCountMax))
         {
@@ -270,18 +297,13 @@ internal sealed record AgentOptions
         CheckLimits(config);
         List<AgentWarning> warnings = [.. notes, .. Repair(config)];
         AgentSecrets.Fill(config, machine, warnings);
-        if (!config.Has(Settings.EventStore))
-        {
-            config.Add(
-                Settings.EventStore,
-                ConfigVariables.TextOf(EventStoreVariable, Settings.EventStore, machine, warnings));
-        }
+        FindStore(config, machine, warnings);
 
         // Secret files and variables with names of their own have added more.
         MisplacedTokens.Refuse(config);
         AgentSecrets.CheckPaths(config);
         TokenAdmission? admission = TokenAdmission.Apply(config, machine, warnings);
-        if (HandlerOverlap.Find(handlers, config.Has(Settings.EventStore)) is { } overlap)
+        if (HandlerOverlap.Find(handlers, !config.IsStoreOff) is { } overlap)
         {
             warnings.Add(new(overlap));
         }
@@ -298,7 +320,7 @@ internal sealed record AgentOptions
             Admission = admission,
         };
         options.CheckJobs();
-        if (config.Has(Settings.RunSigners) && !config.Has(Settings.EventStore))
+        if (config.Has(Settings.RunSigners) && config.IsStoreOff)
         {
             // Without a store, nothing would record the commands that have run.
             throw new SerfException("Invalid run_signers: serf run needs an event store"
@@ -311,12 +333,28 @@ internal sealed record AgentOptions
         return options;
     }
 
+    private static void FindStore(AgentConfig config, AgentMachine machine, List<AgentWarning> warnings)
+    {
+        if (config.Has(Settings.EventStore))
+        {
+            return;
+        }
+
+        if (machine.Variable(EventStoreVariable) is not null)
+        {
+            string path = ConfigVariables.TextOf(EventStoreVariable, Settings.EventStore, machine, warnings);
+            config.Add(Settings.EventStore, path.Length > 0 ? path : AgentConfig.StoreOff);
+        }
+        else if (machine.DefaultStores() is { Length: > 0 } parent)
+        {
+            config.DefaultStore = $"{parent}/{DefaultStore.NameOf(config.Get(Settings.NodeName))}";
+        }
+    }
+
     private void CheckJobs()
     {
         const string Start = "Invalid event script: a one: handler ";
-        if (Get(Settings.EventStore).Length == 0
-            && EventHandlers.Any(static rule => rule.Options.Retries > 0)
-            && !TakesJobs)
+        if (Config.IsStoreOff && EventHandlers.Any(static rule => rule.Options.Retries > 0) && !TakesJobs)
         {
             throw new SerfException("Invalid event script: a handler with retries needs an event store");
         }
@@ -326,7 +364,7 @@ internal sealed record AgentOptions
             return;
         }
 
-        if (Get(Settings.EventStore).Length == 0)
+        if (Config.IsStoreOff)
         {
             // Without a store, a rolling restart would lose the queued jobs.
             throw new SerfException(Start + "needs an event store")
@@ -467,6 +505,7 @@ internal sealed record AgentMachine(Func<string> HostName, Func<string, bool> Ha
     {
         MayUseGroup = Libc.MayUseGroup,
         Variable = Environment.GetEnvironmentVariable,
+        DefaultStores = static () => DefaultStore.ParentOf(Environment.GetEnvironmentVariable),
         VariableNames = static () => HandlerEnvironment.EntriesOfThisProcess()
             .ConvertAll(static entry => Encoding.UTF8.GetString(entry).Split('=')[0]),
     };
@@ -476,6 +515,9 @@ internal sealed record AgentMachine(Func<string> HostName, Func<string, bool> Ha
 
     /// <summary>Returns the value of an environment variable, or null.</summary>
     public Func<string, string?> Variable { get; init; } = static _ => null;
+
+    /// <inheritdoc cref="DefaultStore.ParentOf" path="/summary|/returns"/>
+    public Func<string> DefaultStores { get; init; } = static () => "";
 
     /// <summary>Returns the names of all environment variables.</summary>
     public Func<List<string>> VariableNames { get; init; } = static () => [];

@@ -368,12 +368,13 @@ internal sealed class SettingReview(AgentConfig config, bool isForVariables = fa
     // With an event store, a command runs once for each user event, however many of its filters match.
     // HandlerOverlap reports the other repetitions.
     private bool RunsOnce(string specification) =>
-        config.Has(Settings.EventStore) && HandlerRule.Parse(specification)
+        !config.IsStoreOff && HandlerRule.Parse(specification)
             .All(static rule => rule.Filter.Type == "user" || rule.Filter.IsForJobs);
 
     private void ReviewSigners()
     {
-        if (!config.Get(Settings.Signers).Values.All(Signers.IsOpen) && SignatureFile.PathOf(config).Length == 0)
+        if (!config.Get(Settings.Signers).Values.All(Signers.IsOpen) && config.IsStoreOff
+            && SignatureFile.PathOf(config).Length == 0)
         {
             Warn(
                 Settings.Signers,

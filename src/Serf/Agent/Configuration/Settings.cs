@@ -323,7 +323,7 @@ internal static class Settings
     public static readonly ListSetting RunSigners = new("run_signers", Events)
     {
         Help = "Who may run any shell command on this node with `serf run`, as a list of `PERSON:PUBLIC_KEY` "
-            + "strings. It needs an event store. See [Commands](security.md#commands).",
+            + "strings. See [Commands](security.md#commands).",
         HasSigners = true,
         IsReloaded = true,
         WrongNames = ["run_signer", "run_keys", "command_signers", "exec_signers", "authorized_keys"],
@@ -359,10 +359,11 @@ internal static class Settings
     public static readonly TextSetting EventStore = new("event_store", Events)
     {
         Flag = "event-store=DIR",
-        Help = "Directory in which to store user events. After a restart or crash, each handler resumes "
+        ComputedDefault = "~/.local/state/serf/stores/NODE",
+        Help = "Directory in which to store user events, or `off`. After a restart or crash, each handler resumes "
             + "where it stopped, and the node fetches missed events from other members. Each agent needs "
-            + "its own directory. Defaults to the `SERF_EVENT_STORE` environment variable, which the "
-            + "packaged service sets.",
+            + "its own directory. The packaged service sets it with the `SERF_EVENT_STORE` environment variable. "
+            + "See [The default store](event-handlers.md#the-default-store).",
     };
 
     public static readonly SizeSetting EventStoreSize = new("event_store_size", Events)
@@ -391,7 +392,7 @@ internal static class Settings
     public static readonly NumberSetting HandlerRetries = new("handler_retries", Events)
     {
         Help = "How many times to retry a handler that fails on a user event or a job, unless the handler has "
-            + "`retries:`. By default, it is not retried. Requires `event_store`. The delay between retries grows "
+            + "`retries:`. By default, it is not retried. The delay between retries grows "
             + "from one second to one minute.",
         IsPositive = true,
         IsReloaded = true,

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using System.Linq;
 using Serf.Cluster.Handlers;
 using Serf.Linux.Interop;
 using Serf.Primitives.Diagnostics;
@@ -179,15 +180,11 @@ internal sealed class CheckpointDirectory(string directory, ulong end, ILog log)
 
     private string? FindEdited(HandlerKey key, IReadOnlyCollection<HandlerKey> configured)
     {
-        foreach ((string name, HandlerKey found) in Find(configured))
-        {
-            if (key.IsEditOf(found))
-            {
-                return Path.Join(directory, name);
-            }
-        }
-
-        return null;
+        List<(string Name, HandlerKey Key)> removed = Find(configured);
+        int index = key.FindEarlier(
+            removed.ConvertAll(static one => one.Key),
+            [.. configured.Where(one => !Libc.TryStat(PathOf(one, isRemoved: false), out _))]);
+        return index < 0 ? null : Path.Join(directory, removed[index].Name);
     }
 
     // The files of handlers that are not configured.

@@ -56,8 +56,10 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
     /// <summary>
     /// Gives each handler a checkpoint in the event store. Before the first <see cref="Configure"/>.
     /// </summary>
-    public void UseStore(CheckpointDirectory checkpoints)
+    /// <param name="isDefault">See <see cref="HandlerTable.HasDefaultStore"/>.</param>
+    public void UseStore(CheckpointDirectory checkpoints, bool isDefault = false)
     {
+        Loop.Table.HasDefaultStore = isDefault;
         Loop.Table.Checkpoints = checkpoints;
         Loop.Scheduler.StoredEnd = checkpoints.End;
         _inbox.End = checkpoints.End;

@@ -57,7 +57,7 @@ internal sealed class InviteRegistry(
         AgentOptions options, Func<Protection> signers, Keyring? keyring, EventRouter router, ILog log)
     {
         string path = options.Config.Has(Settings.KeyringFile) ? options.Get(Settings.KeyringFile) + InviteFile.Suffix
-            : options.Config.Has(Settings.EventStore) ? options.Get(Settings.EventStore) + "/invites"
+            : options.Config.ConfiguredStore is { Length: > 0 } store ? store + "/invites"
             : "";
         InviteFile? file = keyring is null || path.Length == 0
             ? null

@@ -101,6 +101,11 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
             AgentOptions options = AgentOptions.Load(arguments, AgentMachine.Local);
             GossipKeys.CheckSigners(options, keys);
             SharedQueues.ThrowIfAdded(current.Config, options.Config);
+            if (agent.HasLostStore)
+            {
+                return options.WithoutStore(warning => log.Write(LogLevel.Warn, "agent: " + warning));
+            }
+
             if (agent.HasStore || !(options.TakesJobs || options.Config.Has(Settings.RunSigners)))
             {
                 return options;

@@ -36,7 +36,7 @@ internal static class LifetimeReview
             isLasting && !hasSnapshot && !config.FindsPeers,
             "needs 'snapshot_path' or 'retry_join' to find the cluster after a stop");
         WarnIf(
-            isLasting && !hasSnapshot && !config.Has(Settings.EventStore),
+            isLasting && !hasSnapshot && config.IsStoreOff,
             "needs 'snapshot_path' or 'event_store' to stay out after 'serf leave'");
         if (new RetirementFile(config).Refusal is { } refusal)
         {

@@ -78,7 +78,7 @@ internal sealed class ProtectedNamesFile(AgentConfig config, ILog log)
     // Both places, because the next start may have only one of them.
     private IEnumerable<string> Paths()
     {
-        if (config.Get(Settings.EventStore) is { Length: > 0 } store)
+        if (config.StorePath is { Length: > 0 } store)
         {
             yield return Path.Join(store, Name);
         }

@@ -36,7 +36,7 @@ internal sealed class SignatureFile(Journal journal, Action<Action> schedule, IL
 
     /// <returns>The path; empty if the agent has neither an event store nor a snapshot.</returns>
     public static string PathOf(AgentConfig config) =>
-        config.Get(Settings.EventStore) is { Length: > 0 } store ? Path.Join(store, "signatures")
+        config.StorePath is { Length: > 0 } store ? Path.Join(store, "signatures")
         : config.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot ? snapshot + Suffix
         : "";
 

@@ -21,12 +21,12 @@ internal static class ClusterFile
     private static readonly ChecksumFormat _format =
         new(version: 1, sizeMax: 1024, afterDamage: "The node goes on without the ID of its cluster");
 
-    /// <returns>Empty if the agent stores nothing.</returns>
+    /// <returns>Empty if no setting names a place. A default store finds out itself where it belongs.</returns>
     public static string PathOf(AgentConfig config)
     {
-        if (config.Has(Settings.EventStore))
+        if (config.ConfiguredStore.Length > 0)
         {
-            return Path.Join(config.Get(Settings.EventStore), "cluster-id");
+            return Path.Join(config.ConfiguredStore, "cluster-id");
         }
 
         return config.Has(Settings.SnapshotPath) ? config.Get(Settings.SnapshotPath) + Suffix : "";

@@ -46,10 +46,17 @@ internal static class MemberFile
     }
 
     /// <returns>Empty if the agent has no such file.</returns>
-    public static string PathOf(AgentConfig config) =>
-        config.Get(Settings.EventStore) is { Length: > 0 } store ? Path.Join(store, "members")
-        : config.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot ? snapshot + Suffix
-        : "";
+    public static string PathOf(AgentConfig config)
+    {
+        if (config.ConfiguredStore.Length == 0 && config.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot)
+        {
+            return snapshot + Suffix;
+        }
+
+        // A node that was not told to remember its members starts alone, as in HashiCorp Serf.
+        string store = config.Lifetime == NodeLifetime.Lasting ? config.StorePath : config.ConfiguredStore;
+        return store.Length > 0 ? Path.Join(store, "members") : "";
+    }
 
     /// <returns>A fingerprint of the file's directory on this machine; 0 if it cannot be taken.</returns>
     public static ulong PlaceOf(string path, string machineIdPath = "/etc/machine-id")

@@ -22,7 +22,7 @@ internal sealed class RetirementFile(AgentConfig config)
     // The snapshot comes first, because the manual has the event store of a removed worker deleted.
     private readonly string _path =
         config.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot ? snapshot + Suffix
-        : config.Get(Settings.EventStore) is { Length: > 0 } store ? Path.Join(store, "retired")
+        : config.StorePath is { Length: > 0 } store ? Path.Join(store, "retired")
         : "";
 
     /// <summary>Why no service and no setup may bring the node back; null if it is not retired.</summary>

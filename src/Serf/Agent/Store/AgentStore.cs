@@ -28,6 +28,9 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
     // Results that arrive within this time are batched into one write.
     private const int GatherMilliseconds = 2;
 
+    private const string MachineIdPath = "/etc/machine-id";
+    private const int MachineIdSize = 32;
+
     private readonly StoreDirectory _directory;
     private readonly WorkerThread<StoreWork> _thread;
     private NodeLoop? _loop;
@@ -36,12 +39,13 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
     private readonly ByteBuffer _notes = new();
     private bool _isGathering;
 
-    private AgentStore(StoreDirectory directory, EventStore store, CheckpointDirectory checkpoints, ILog log)
+    private AgentStore(StoreDirectory directory, string path, EventStore store, ILog agentLog)
     {
+        ILog log = store.Options.IsDefault ? new DiskErrorFilter(agentLog, store) : agentLog;
         _directory = directory;
         Events = store;
         _thread = new WorkerThread<StoreWork>("events", Handle);
-        Checkpoints = checkpoints;
+        Checkpoints = new CheckpointDirectory(path, store.End, log);
         Votes = new VoteStore(
             new StateDirectory(directory.PathOf("")),
             WriteVotes,
@@ -61,7 +65,7 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
     /// <exception cref="SerfException">With the text of <see cref="Open"/>.</exception>
     public static void Validate(AgentOptions options)
     {
-        string path = options.Get(Settings.EventStore);
+        string path = options.Config.ConfiguredStore;
         if (path.Length > 0 && StoreDirectory.Probe(path) is { } reason)
         {
             throw Settings.EventStore.Reject(Prefix + reason);
@@ -69,42 +73,45 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
     }
 
     /// <param name="reportWait">Gets a line for the operator if the previous agent still has the store.</param>
-    /// <returns>Null if none is configured.</returns>
+    /// <param name="error">Why the default store cannot be used; otherwise null.</param>
+    /// <returns>Null if the agent runs without a store.</returns>
     /// <exception cref="SerfException">The text for the line <c>Error creating Serf: </c>.</exception>
-    public static AgentStore? Open(AgentOptions options, ILog log, Action<string> reportWait)
+    public static AgentStore? Open(AgentOptions options, ILog log, Action<string> reportWait, out string? error)
     {
-        string path = options.Get(Settings.EventStore);
-        if (path.Length == 0)
+        error = null;
+        if (options.Config.IsStoreOff)
         {
             return null;
         }
 
+        bool isDefault = options.Config.ConfiguredStore.Length == 0;
+        string path = options.Config.StorePath;
         StoreDirectory? directory = null;
         try
         {
             StoreDirectory.AwaitStoppingAgent(path, reportWait);
-            directory = new StoreDirectory(path);
-            EventStore store = StoreLoader.Open(
-                directory,
-                new StoreOptions
-                {
-                    Node = ByteString.FromText(options.Get(Settings.NodeName)),
-                    SizeMax = options.Get(Settings.EventStoreSize),
-                    AgeMax = options.Get(Settings.EventStoreAge),
-                    OnPieceLoaded = new GarbageLimit().Enforce,
-                },
-                log);
+            directory = isDefault ? StoreDirectory.OpenDefault(path) : new StoreDirectory(path);
+            EventStore store = StoreLoader.Open(directory, OptionsOf(options, isDefault), log);
             directory.Restored = file =>
             {
                 log.Write(LogLevel.Err, $"serf: Event store: {file} was deleted and has been rewritten");
                 store.RestoreHead();
             };
-            return new AgentStore(directory, store, new CheckpointDirectory(path, store.End, log), log);
+            if (isDefault)
+            {
+                log.Write(LogLevel.Info, $"agent: Storing events in {path}");
+            }
+
+            return new AgentStore(directory, path, store, log);
         }
         catch (SerfException exception)
         {
             directory?.Dispose();
-            throw Settings.EventStore.Reject(Prefix + exception.Message);
+            error = isDefault ? exception.Message : throw Settings.EventStore.Reject(Prefix + exception.Message);
+            log.Write(
+                LogLevel.Warn,
+                $"agent: Running without an event store: {error}. Set event_store to a directory, or to off");
+            return null;
         }
     }
 
@@ -210,9 +217,32 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
     public void Close(int millisecondsMax = Limits.SnapshotCloseMillisecondsMax) =>
         _ = _thread.Stop(TimeSpan.FromMilliseconds(millisecondsMax));
 
-    // A vote does not wait for a sync of the events.
-    private void WriteVotes(Func<string?> work, Action<string?, Instant> onCompleted) => Run((_, _) =>
+    private static StoreOptions OptionsOf(AgentOptions options, bool isDefault) => new()
     {
+        Node = ByteString.FromText(options.Get(Settings.NodeName)),
+        IsDefault = isDefault,
+        Machine = isDefault ? FingerprintOfMachine() : 0,
+        SizeMax = options.Get(Settings.EventStoreSize),
+        AgeMax = options.Get(Settings.EventStoreAge),
+        OnPieceLoaded = new GarbageLimit().Enforce,
+    };
+
+    private static ulong FingerprintOfMachine()
+    {
+        try
+        {
+            return RecordFile.Read(MachineIdPath, MachineIdSize) is { Length: > 0 } id ? EventId.Of(0, id, []).Hash : 0;
+        }
+        catch (SerfException)
+        {
+            return 0;
+        }
+    }
+
+    // A vote does not wait for a sync of the events.
+    private void WriteVotes(Func<string?> work, Action<string?, Instant> onCompleted) => Run((store, _) =>
+    {
+        store.SavePostponed();
         string? error = work();
         return now => onCompleted(error, now);
     });
@@ -276,5 +306,12 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
         }
 
         return isGathering ? MonotonicClock.Now + TimeSpan.FromMilliseconds(GatherMilliseconds) : Instant.Never;
+    }
+
+    // A default store has said that its disk fails. The files beside it need not say so again.
+    private sealed class DiskErrorFilter(ILog log, EventStore store) : ILog
+    {
+        public void Write(LogLevel level, string text) =>
+            log.Write(store.DiskError is null ? level : LogLevel.Debug, text);
     }
 }

@@ -27,7 +27,7 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
     private const int HeldCountMax = FileManifest.FileCountMax + 1;
 
     // Handlers may change their working directory.
-    private readonly string _path = Path.GetFullPath(options.Get(Settings.EventStore)) + "/files";
+    private readonly string _path = Path.GetFullPath(options.Config.StorePath) + "/files";
 
     // The files that were sealed last stay open, because a handler may move or delete the cluster's only copy.
     private readonly List<(ByteString Id, string Name, int File)> _held = [];

@@ -22,6 +22,9 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
     private const int StopMillisecondsMax = 3 * Limits.StoredHandlerEndMillisecondsMax;
     private const int LockPollMilliseconds = 10;
 
+    // An agent that was killed keeps its lock until the kernel has ended all its threads.
+    private const int KillMillisecondsMax = 1000;
+
     private readonly string _path;
     private int _lock = -1;
 
@@ -49,6 +52,48 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
     /// </summary>
     public Action<string>? Restored { get; set; }
 
+    /// <summary>Opens a default store, and creates the directories above it.</summary>
+    /// <param name="path">Empty if there is no place for one.</param>
+    /// <exception cref="SerfException">The directory cannot be used.</exception>
+    public static StoreDirectory OpenDefault(string path)
+    {
+        if (path.Length == 0)
+        {
+            throw new SerfException("the user has no home directory");
+        }
+
+        for (int end = path.IndexOf('/', 1); end > 0; end = path.IndexOf('/', end + 1))
+        {
+            if (!ConfigFile.IsDirectory(path[..end])
+                && Libc.MakeDirectory(path[..end], DirectoryMode) is not (0 or Libc.ErrorExists) and int error)
+            {
+                throw new SerfException($"create {path}: {Errno.Text(error)}");
+            }
+        }
+
+        // Its owner could put events there for this user's handlers.
+        if (DefaultStore.IsForeign(path))
+        {
+            throw new SerfException($"{path} belongs to another user");
+        }
+
+        for (long end = Environment.TickCount64 + KillMillisecondsMax; IsInUse(path) && Environment.TickCount64 < end;)
+        {
+            Thread.Sleep(LockPollMilliseconds);
+        }
+
+        return new StoreDirectory(path);
+    }
+
+    /// <summary>Whether an agent holds this event store.</summary>
+    public static bool IsInUse(string path)
+    {
+        int descriptor = Libc.OpenFile(Path.Join(path, LockFile), Libc.OpenReadOnly);
+        bool isLocked = descriptor >= 0 && Libc.Lock(descriptor) == Libc.ErrorTryAgain;
+        Close(ref descriptor);
+        return isLocked;
+    }
+
     /// <returns>Why the directory cannot be created, or null. Permissions depend on the user, so they pass.</returns>
     public static string? Probe(string path)
     {
@@ -62,7 +107,7 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
     /// <summary>Waits for a limited time while an agent has the directory after <see cref="AnnounceStop"/>.</summary>
     public static void AwaitStoppingAgent(string path, Action<string> reportWait)
     {
-        if (!HasStoppingAgent(path))
+        if (path.Length == 0 || !HasStoppingAgent(path))
         {
             return;
         }

@@ -300,11 +300,11 @@ internal sealed class AgentLifecycle(
 
         // The other handlers were also running during the wait for jobs, so that time counts.
         Instant end = _grace.HasBegun ? _grace.HandlersEnd : Instant.Max(
-            Instant.Min(_handlersEndAt, MonotonicClock.Now + HandlerEndTime(agent)),
+            Instant.Min(_handlersEndAt, MonotonicClock.Now + EndTime(isLong: agent.HasConfiguredStore)),
             MonotonicClock.Now + TimeSpan.FromMilliseconds(HandlerDrainMillisecondsMax));
 
         // As in HashiCorp Serf, handlers outlive the agent, unless it is PID 1. With an event store, wait for
-        // them: an unfinished run would be repeated after the next start.
+        // them: an unfinished run would count as interrupted after the next start.
         bool isAwaited = agent.Handlers.BeginDrain(toTheEnd: agent.HasStore || isFirst || _grace.HasBegun);
 
         // Scripts that wait for each other keep their order for as long as they can still be started afterwards.
@@ -339,8 +339,8 @@ internal sealed class AgentLifecycle(
             return;
         }
 
-        _handlersEndAt = MonotonicClock.Now + HandlerEndTime(agent);
-        agent.FinishJobs(HandlerEndTime(agent), _grace.JobsEnd);
+        _handlersEndAt = MonotonicClock.Now + EndTime(isLong: true);
+        agent.FinishJobs(EndTime(isLong: true), _grace.JobsEnd);
         Instant commandsEnd = !_grace.HasBegun && reaper is { IsFirst: true } ? _handlersEndAt : _grace.JobsEnd;
         ShutdownWait wait = new(agent, _manager, log, MonotonicClock.Now, commandsEnd);
         for (Instant last = _grace.HandlersEnd; MonotonicClock.Now < last;)
@@ -371,8 +371,8 @@ internal sealed class AgentLifecycle(
 
     // By default, container engines kill PID 1 and every other process after ten seconds. Without grace_period,
     // the agent exits and signals its handlers before then.
-    private TimeSpan HandlerEndTime(SerfAgent agent) => TimeSpan.FromMilliseconds(
-        agent.HasStore && reaper is not { IsFirst: true }
+    private TimeSpan EndTime(bool isLong) => TimeSpan.FromMilliseconds(
+        isLong && reaper is not { IsFirst: true }
             ? Limits.StoredHandlerEndMillisecondsMax
             : HandlerDrainMillisecondsMax);
 

@@ -19,7 +19,8 @@ internal sealed class ResetCommand(FlagSet flags) : Command(flags)
 
           Undoes "serf init" or "serf join" on this host: retires the node, stops its
           agent or service, and removes its key, configuration, signers and stored
-          events. Your own files stay. Lists the files and asks first.
+          events. Your own files stay. Without such a node, removes the default event
+          stores of your agents, which must be stopped. Lists the files and asks first.
 
         Options:
 
@@ -47,7 +48,8 @@ internal sealed class ResetCommand(FlagSet flags) : Command(flags)
         }
 
         Failure = "Error resetting the node: ";
-        new NodeReset(NodeReset.PlaceOf(_directory.Value, context), context).Run(() => Confirm(context));
+        new NodeReset(NodeReset.PlaceOf(_directory.Value, context), context)
+            .Run(() => Confirm(context), isNamed: _directory.Value.Length > 0);
         return 0;
     }
 

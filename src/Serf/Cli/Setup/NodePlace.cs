@@ -66,7 +66,13 @@ internal sealed record NodePlace(string ConfigDirectory, string StateDirectory, 
 
     /// <returns>Null if the user has no home directory.</returns>
     public static NodePlace? Home(CliContext context) =>
-        (context.Environment("HOME") is ['/', ..] given ? given : UserAccounts.HomeOf($"{Libc.OwnUser()}")) is { } home
+        (context.Environment("HOME") is ['/', ..] given ? given : PasswordFile.HomeOf($"{Libc.OwnUser()}")) is { } home
+            ? In(home + "/.serf")
+            : null;
+
+    /// <summary>The default place of the user who has called sudo; null for none.</summary>
+    public static NodePlace? OfCaller(CliContext context) =>
+        context.Environment("SUDO_UID") is { } user && PasswordFile.HomeOf(user) is { } home
             ? In(home + "/.serf")
             : null;
 

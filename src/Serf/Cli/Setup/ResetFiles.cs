@@ -7,6 +7,7 @@ using Serf.Agent.Invites;
 using Serf.Agent.Keys;
 using Serf.Agent.Signing;
 using Serf.Agent.State;
+using Serf.Agent.Store;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 using static Serf.Cli.Setup.Service.ServiceFiles;
@@ -26,7 +27,7 @@ internal sealed class ResetFiles(NodePlace place, AgentConfig config)
     public string? KeptStore => Store != DefaultStore && Exists(Store) ? Store : null;
 
     /// <summary>Whether an agent holds the event store.</summary>
-    public bool IsInUse => StoredData.IsInUse(Store);
+    public bool IsInUse => StoreDirectory.IsInUse(Store);
 
     /// <summary>
     /// The paths that exist, in the order of their removal. The keyring is first and the configuration last, so no

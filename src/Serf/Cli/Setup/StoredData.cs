@@ -8,6 +8,7 @@ using Serf.Agent.Invites;
 using Serf.Agent.Keys;
 using Serf.Agent.Signing;
 using Serf.Agent.State;
+using Serf.Agent.Store;
 using Serf.Cluster.Members;
 using Serf.Cluster.Persistence;
 using Serf.Cluster.Snapshot;
@@ -30,7 +31,7 @@ internal sealed class StoredData(AgentConfig config, string keyringPath, string 
     private const int SnapshotSizeMax = 16 * 1024 * 1024;
     private const uint PrivateDirectory = 0b111_000_000;
 
-    private readonly string _store = Resolve(directory, config.Get(Settings.EventStore));
+    private readonly string _store = Resolve(directory, config.ConfiguredStore);
     private readonly string _snapshot = Resolve(directory, config.Get(Settings.SnapshotPath));
     private readonly string _idPath = Resolve(directory, ClusterFile.PathOf(config));
     private readonly string _keyring = Resolve(directory, keyringPath);
@@ -53,15 +54,6 @@ internal sealed class StoredData(AgentConfig config, string keyringPath, string 
 
     // A directory that no agent has opened holds nothing.
     private bool HasStore => _store.Length > 0 && (Exists($"{_store}/{StoreHeader.File}") || Exists($"{_store}/lock"));
-
-    /// <summary>Whether an agent holds this event store.</summary>
-    public static bool IsInUse(string store)
-    {
-        int file = Libc.OpenFile(store + "/lock", Libc.OpenReadOnly);
-        bool isLocked = file >= 0 && Libc.Lock(file) == Libc.ErrorTryAgain;
-        Descriptors.Close(ref file);
-        return isLocked;
-    }
 
     /// <summary>The members that the node would rejoin.</summary>
     public List<NodeAddress> Peers()
@@ -215,7 +207,7 @@ internal sealed class StoredData(AgentConfig config, string keyringPath, string 
             return;
         }
 
-        if (IsInUse(_store))
+        if (StoreDirectory.IsInUse(_store))
         {
             throw new SerfException($"an agent still uses {_store}. Stop it, and try again");
         }

@@ -42,7 +42,7 @@ public abstract class CrossTest : BlackboxTest
         // The old process may still hold the ports.
         corner.Agents[number].Process.WaitForExit(Patience);
         Agent agent = new(corner.AgentBinary, corner.Agents[number].Name, corner.Agents[number].Address,
-            flags);
+            flags, StateOf(corner));
         lock (_gate)
         {
             Keep(agent);
@@ -123,10 +123,14 @@ public abstract class CrossTest : BlackboxTest
         return step.IsUnordered ? Masks.Sorted(shown) : shown;
     }
 
+    // The corners use the same names side by side.
+    private static Dictionary<string, string> StateOf(Corner corner) =>
+        new() { [StateHome.Variable] = Path.Combine(StateHome.Current, Path.GetFileName(corner.Folder)) };
+
     private void Start(Corner corner, string name, string address, Func<Corner, string[]>? flags)
     {
         corner.Names(address, name);
-        Agent agent = new(corner.AgentBinary, name, address, flags?.Invoke(corner) ?? []);
+        Agent agent = new(corner.AgentBinary, name, address, flags?.Invoke(corner) ?? [], StateOf(corner));
         lock (_gate)
         {
             Keep(agent);

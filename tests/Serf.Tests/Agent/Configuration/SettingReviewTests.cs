@@ -78,7 +78,7 @@ public sealed class SettingReviewTests : IDisposable
                 "Warning: The event handler \"x\" runs twice for an event that matches both of its filters "
                 + filters + ": remove one of them",
             ],
-            Check([.. flags, "-event-store=" + (hasStore ? _folder : "")]).WarningLines);
+            Check([.. flags, "-event-store=" + (hasStore ? _folder : "off")]).WarningLines);
     }
 
     [Fact]

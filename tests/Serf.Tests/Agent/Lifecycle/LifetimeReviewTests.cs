@@ -28,7 +28,7 @@ public sealed class LifetimeReviewTests
     [InlineData("""{ "returns_after_stop": true, "ephemeral": true }""", "overrides")]
     [InlineData("""{ "ephemeral": true, "protocol": 2 }""", "protocol 2")]
     [InlineData("""{ "returns_after_stop": true, "event_store": "e" }""", "to find the cluster")]
-    [InlineData("""{ "returns_after_stop": true, "retry_join": ["a"] }""", "to stay out")]
+    [InlineData("""{ "returns_after_stop": true, "retry_join": ["a"], "event_store": "off" }""", "to stay out")]
     public void A_check_names_what_does_not_fit(string json, string text) =>
         Assert.Contains(text, Assert.Single(LifetimeReview.Of(Load(json))).Text, StringComparison.Ordinal);
 

@@ -37,7 +37,7 @@ public sealed class RunSignersTests : IDisposable
     {
         Write("a.json", "'run_signers': ['anna:#'], 'snapshot_path': 'snapshot'");
 
-        SerfException error = Assert.Throws<SerfException>(() => Load(store: ""));
+        SerfException error = Assert.Throws<SerfException>(() => Load(store: "off"));
 
         Assert.Matches("needs an event store.*a.json", error.Message);
         Assert.StartsWith("Set event_store", error.Hint, StringComparison.Ordinal);

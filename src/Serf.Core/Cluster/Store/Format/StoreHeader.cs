@@ -60,6 +60,18 @@ internal sealed class StoreHeader
 
     public List<StoreLineage> Lineages { get; } = [];
 
+    /// <inheritdoc cref="StoreOptions.Machine"/>
+    public ulong Machine { get; set; }
+
+    /// <summary>The node may have handled later events than those in its default store.</summary>
+    public bool IsStale { get; set; }
+
+    /// <summary>Each agent that has put events into this default store was told to join a cluster.</summary>
+    public bool IsJoining { get; set; }
+
+    /// <summary>Fingerprints of some members of the cluster to which this default store belongs.</summary>
+    public uint[] Peers { get; set; } = [];
+
     /// <summary>The file is out of date because the last write failed.</summary>
     public bool IsUnwritten { get; private set; }
 
@@ -180,8 +192,32 @@ internal sealed class StoreHeader
         lines.AddRange(Retimed.ConvertAll(
             static range => $"retimed {range.Sender} {range.From} {range.End} {range.Shift}"));
         lines.AddRange(Lineages.ConvertAll(static lineage => $"history {lineage.Id:x16} {lineage.Since}"));
+        AddDefaultLines(lines);
         string text = string.Join('\n', lines) + "\n";
         return Encoding.UTF8.GetBytes(text + CheckOf(Encoding.UTF8.GetBytes(text)) + "\n");
+    }
+
+    private void AddDefaultLines(List<string> lines)
+    {
+        if (Machine != 0)
+        {
+            lines.Add($"machine {Machine}");
+        }
+
+        if (IsStale)
+        {
+            lines.Add("stale");
+        }
+
+        if (IsJoining)
+        {
+            lines.Add("joining");
+        }
+
+        if (Peers.Length > 0)
+        {
+            lines.Add("peers " + string.Join(' ', Peers));
+        }
     }
 
     private static string CheckOf(ReadOnlySpan<byte> content) => $"check {Crc32.HashToUInt32(content):x8}";
@@ -226,6 +262,18 @@ internal sealed class StoreHeader
                 ulong number = ulong.Parse(
                     id, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
                 Lineages.Add(new StoreLineage(number, Time(since)));
+                break;
+            case ["machine", string machine]:
+                Machine = Number(machine);
+                break;
+            case ["stale"]:
+                IsStale = true;
+                break;
+            case ["joining"]:
+                IsJoining = true;
+                break;
+            case ["peers", .. string[] peers]:
+                Peers = Array.ConvertAll(peers, static peer => (uint)Number(peer));
                 break;
             default:
                 // A later version may add lines that this one need not know.

@@ -68,7 +68,9 @@ internal sealed class StoredDelivery
         Server = new EventServer(node, Writer, Unsent, members, peers);
         SegmentRecovery missing = new(node, Writer, CatchUp, members, peers);
         Provisional = new ProvisionalEvents(node, eventState, Writer, Unsent, members, _sender, SendCopy);
-        Parts = [Writer, Fetcher, _gapRecovery, CatchUp, missing, Unsent, Provisional];
+        Return = new ClusterReturn(node, store.Store, eventState, Writer, Unsent, members, peers);
+        Search = new StoreSearch(node, eventState, Writer, CatchUp, members);
+        Parts = [Writer, Fetcher, _gapRecovery, CatchUp, missing, Unsent, Provisional, Return, Search];
     }
 
     public StoreWriter Writer { get; }
@@ -81,6 +83,10 @@ internal sealed class StoredDelivery
     public EventServer Server { get; }
 
     public CatchUp CatchUp { get; }
+
+    public ClusterReturn Return { get; }
+
+    public StoreSearch Search { get; }
 
     public UnsentEvents Unsent { get; }
 
@@ -111,8 +117,9 @@ internal sealed class StoredDelivery
             Writer.Arrive(Math.Max(_eventState.TimeMin, 1));
         }
 
-        bool sharesPast = digest is not null && CatchUp.SharesPastWith(digest);
-        Unsent.Begin(before, clusterTime, sharesPast, now);
+        // A default store does not hold events until it has caught up, so their times may be too old for other members.
+        bool keepsTimes = digest is not null && CatchUp.SharesPastWith(digest) && !_node.HasDefaultStore;
+        Unsent.Begin(before, clusterTime, keepsTimes, now);
     }
 
     /// <summary>Accepts an event from another node.</summary>
@@ -343,7 +350,8 @@ internal sealed class StoredDelivery
         Math.Max(_eventState.Unwritten.Count > 0 ? _eventState.Unwritten.Max : 0, LastWrittenTime());
 
     // If its store was damaged or restored, this node may have fetched events of its own from other members.
-    private ulong LastWrittenTime() => Math.Max(_lastTime, Math.Max(Unsent.LastTime, _reorderBuffer.LastOf(_sender)));
+    private ulong LastWrittenTime() =>
+        Unsent.AsPrevious(Math.Max(_lastTime, Math.Max(Unsent.LastTime, _reorderBuffer.LastOf(_sender))));
 
     // An event that was sent while its predecessor was being written names that predecessor. If the
     // predecessor's write failed, other nodes would wait for it in vain, so they receive the event with the

@@ -35,12 +35,15 @@ internal sealed class UnsentEvents(
 
     // Events of one chunk, as they are in the store and as other nodes receive them.
     private readonly Queue<(UserEvent Stored, UserEvent Sent)> _read = new();
-    private readonly bool _mayHaveSent = store.Unsent is { Until: > 0 };
+    private bool _mayHaveSent = store.Unsent is { Until: > 0 };
     private UnsentRange _place = store.Unsent ?? new UnsentRange(store.End);
     private ulong _position = store.Unsent?.From ?? store.End;
 
     // No unsent event has a lower Lamport time in the store. Null if there is none.
     private ulong? _next = FirstTime(store, sender);
+
+    // The first event since this start, while events are held.
+    private ulong? _firstOwn;
 
     /// <summary>
     /// A new node joins this node, and begins with the next event. Earlier events are not sent.
@@ -74,8 +77,21 @@ internal sealed class UnsentEvents(
         if (IsHolding)
         {
             _next ??= time;
+            _firstOwn ??= time;
         }
     }
+
+    /// <summary>Only the events from this position on are sent. Before <see cref="Begin"/>.</summary>
+    public void SkipEarlierAgents(ulong position)
+    {
+        _place = new UnsentRange(position);
+        _position = position;
+        _next = _firstOwn;
+        _mayHaveSent = false;
+    }
+
+    /// <returns>0 in place of an event that a default store does not pass on. Peers would wait for it.</returns>
+    public ulong AsPrevious(ulong time) => Node.HasDefaultStore && time < writer.Floor ? 0 : time;
 
     /// <inheritdoc cref="UnsentRange.StoredId"/>
     public EventId StoredId(EventId sent) => _place.StoredId(sent);
@@ -158,6 +174,7 @@ internal sealed class UnsentEvents(
         UnsentRange place = _place;
         ulong position = _position;
         ulong previous = LastTime;
+        ulong floor = Node.HasDefaultStore ? writer.Floor : 0;
         List<(UserEvent Stored, UserEvent Sent)> events = [];
         writer.Run((store, _) =>
         {
@@ -168,7 +185,7 @@ internal sealed class UnsentEvents(
                 store.ReadFrom(sender, ref position, found);
                 foreach (UserEvent stored in found)
                 {
-                    events.Add((stored, ForOthers(stored, place.SentTime(stored.LamportTime), previous)));
+                    events.Add((stored, ForOthers(stored, place.SentTime(stored.LamportTime), previous, floor)));
                     previous = events[^1].Sent.LamportTime;
                 }
 
@@ -244,13 +261,14 @@ internal sealed class UnsentEvents(
 
     /// <param name="previous">The time of the event before, if it was sent from the store too; otherwise
     /// 0.</param>
-    private UserEvent ForOthers(UserEvent stored, ulong time, ulong previous)
+    /// <param name="floor">See <see cref="AsPrevious"/>.</param>
+    private UserEvent ForOthers(UserEvent stored, ulong time, ulong previous, ulong floor)
     {
         EventOrigin origin = stored.Origin;
         ulong named = previous > 0 || time != stored.LamportTime ? previous : origin.PreviousTime;
         return new UserEvent(time, stored.WireName, stored.Payload, stored.Coalesce)
         {
-            Origin = origin with { Sender = sender, PreviousTime = named },
+            Origin = origin with { Sender = sender, PreviousTime = named < floor ? 0 : named },
             Sender = Node.Name,
         };
     }

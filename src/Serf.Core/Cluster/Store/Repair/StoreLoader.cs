@@ -19,7 +19,9 @@ internal static class StoreLoader
     /// them.</exception>
     public static EventStore Open(IStoreDirectory directory, StoreOptions options, ILog log)
     {
-        StoreHeader head = ReadHead(directory, options, log);
+        StoreHeader head = options.IsDefault
+            ? OpenDefault(ref directory, options, log)
+            : ReadHead(directory, options, log);
         StoreRepair.Resume(directory);
         List<StoreSegment> segments = [];
 
@@ -63,11 +65,40 @@ internal static class StoreLoader
 
         EventStore store = new(directory, options, head, segments, log);
         store.Isolate();
+        if (directory is FallbackDirectory fallback)
+        {
+            // The writer syncs within a second.
+            fallback.IsOpening = false;
+            return store;
+        }
 
         // An agent that was killed may have left an event of its own that is not synced. Peers can fetch it
         // from now on. If the sync fails, the writer repeats and reports it.
         _ = store.Sync();
         return store;
+    }
+
+    /// <param name="directory">Is replaced by one that outlasts a failing disk.</param>
+    private static StoreHeader OpenDefault(ref IStoreDirectory directory, StoreOptions options, ILog log)
+    {
+        bool lacksEvents = StoreSalvage.Find(directory, FallbackDirectory.MarkerFile) is not null;
+        directory = new FallbackDirectory(directory, log) { IsOpening = true };
+        StoreHeader head = ReadHead(directory, options, log);
+
+        // A copy in a machine's image is as old as the image.
+        if (lacksEvents || head.Machine != options.Machine)
+        {
+            head.IsStale = true;
+            head.Machine = options.Machine;
+            _ = head.Write(directory);
+        }
+
+        if (lacksEvents)
+        {
+            directory.Remove(FallbackDirectory.MarkerFile);
+        }
+
+        return head;
     }
 
     private static StoreHeader ReadHead(IStoreDirectory directory, StoreOptions options, ILog log)
@@ -97,7 +128,7 @@ internal static class StoreLoader
         }
 
         // Without a head the oldest file shows where the store starts.
-        StoreHeader fresh = new() { Node = options.Node };
+        StoreHeader fresh = new() { Node = options.Node, Machine = options.Machine };
         List<SegmentFiles> found = FindSegments(directory, fresh);
         fresh.Start = found.Count > 0 ? found[0].First : 0;
         fresh.Unsent = found.Count > 0 ? null : new UnsentRange(0);

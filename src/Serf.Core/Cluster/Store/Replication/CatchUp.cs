@@ -96,7 +96,8 @@ internal sealed class CatchUp(
     /// <returns>False if too many calls wait. This one does not run then.</returns>
     public bool TryRunWhenCurrent(Action<Instant> call, Instant now)
     {
-        if (!IsBehind)
+        // Without a store, the node would not wait for its first peer either.
+        if (!IsBehind || (Node.HasDefaultStore && !eventState.IsContacted))
         {
             call(now);
             return true;
@@ -124,11 +125,13 @@ internal sealed class CatchUp(
     }
 
     /// <summary>This node's summary of its store, for a state exchange.</summary>
-    public ReadOnlySpan<byte> WriteDigest()
+    /// <param name="isTentative">See <see cref="StoreDigest.IsTentative"/>.</param>
+    public ReadOnlySpan<byte> WriteDigest(bool isTentative)
     {
-        if (writer.Lineages.Count == 0 && Node.Swim.IsAnswering
-            && WireCodec.TryReadState(Node.Swim.AnsweredState, out SerfPushPullView view)
-            && StoreDigest.Read(view.Store) is not { Lineages.Count: > 0 })
+        SerfPushPullView view = default;
+        bool isAnswer = Node.Swim.IsAnswering && WireCodec.TryReadState(Node.Swim.AnsweredState, out view);
+        StoreDigest? peer = isAnswer ? StoreDigest.Read(view.Store) : null;
+        if (writer.Lineages.Count == 0 && isAnswer && peer is not { Lineages.Count: > 0 })
         {
             // Neither this store nor the store of the peer that contacts it has a lineage. This node
             // therefore begins one, from the earliest event that it accepts. If it has no past, it adopts the
@@ -146,6 +149,8 @@ internal sealed class CatchUp(
         }
 
         StoreDigest digest = new() { Node = Node.Name, Floor = writer.Floor, KeptSum = Node.Observer.KeptSum };
+        digest.IsTentative = isTentative;
+        digest.SawNoStore = peer is { IsTentative: true } && WasWithoutStore(members.Find(peer.Node.Span));
         digest.Lineages.AddRange(writer.Lineages);
         int count = writer.Sums.IndexFrom(BlockChecksums.BlockOf(unsent.HiddenFrom));
         for (int index = 0; index < count; index++)
@@ -157,6 +162,9 @@ internal sealed class CatchUp(
         digest.Write(_output);
         return _output.Written;
     }
+
+    /// <summary>The next digest is compared in full, although events keep arriving.</summary>
+    public void CompareAll() => _comparedAt = Instant.Never;
 
     public bool SharesPastWith(StoreDigest peer) =>
         StoreLineages.SharedSince(writer.Lineages, peer.Lineages) is not null;
@@ -181,7 +189,7 @@ internal sealed class CatchUp(
         }
 
         _transfer = null;
-        if (common is not null && clusterTime > before + BlockChecksums.BlockSize)
+        if (common is not null && clusterTime > Math.Max(before, peer.BroughtTime) + BlockChecksums.BlockSize)
         {
             FallBehind(now);
         }
@@ -192,6 +200,7 @@ internal sealed class CatchUp(
         // A peer that joined the cluster later lacks events that other members have.
         ulong wantedFrom = StoreLineages.OwnSince(writer.Lineages, peer.Lineages) ?? since;
         ulong missingFrom = Math.Max(eventState.MissedFrom ?? (writer.TimeMax + 1), wantedFrom);
+        missingFrom = Math.Max(missingFrom, Node.HasDefaultStore ? eventState.TimeMin : 0);
         bool leavesGap = IsBehind && from > missingFrom;
         if (leavesGap && writer.HasPast)
         {
@@ -308,6 +317,10 @@ internal sealed class CatchUp(
                 "a transfer waits for the peer, for the disk, or for its end");
         }
     }
+
+    // A member from a snapshot has no versions, because this node has not seen it.
+    private static bool WasWithoutStore(ClusterMember? member) =>
+        member is not null && (member.LacksStore || (!member.Release.IsSupported && member.Versions != default));
 
     // If events wait for an earlier one of their sender, another peer takes the place of a silent one.
     private bool MayReplace(StoreTransfer current, Instant now) =>
@@ -581,7 +594,12 @@ internal sealed class CatchUp(
     private bool AskAnother(Instant now)
     {
         List<ClusterMember> others = members.FindOthers(
-            static member => member.Status == MemberStatus.Alive && member.MayKeepEvents);
+            static member => member is { Status: MemberStatus.Alive, MayKeepEvents: true, LacksStore: false });
+        if (others.Exists(static member => member.AnnouncesStore))
+        {
+            others.RemoveAll(static member => !member.AnnouncesStore);
+        }
+
         if (_tryCount >= TryCountMax || others.Count == 0)
         {
             return false;

@@ -16,6 +16,8 @@ internal sealed class StoreDigest
     public const int LineageCountMax = 16;
 
     private const byte Version = 1;
+    private const byte TentativeFlag = 1;
+    private const byte SawNoStoreFlag = 2;
 
     public required ByteString Node { get; init; }
 
@@ -24,8 +26,14 @@ internal sealed class StoreDigest
 
     public List<StoreLineage> Lineages { get; } = [];
 
-    /// <summary>The sum over the kept events; 0 for none. It comes last, and may be missing.</summary>
+    /// <summary>The sum over the kept events; 0 for none. It may be missing, as may the flags after it.</summary>
     public ulong KeptSum { get; set; }
+
+    /// <summary>A default store has not met a peer since its start, and may be about to forget its past.</summary>
+    public bool IsTentative { get; set; }
+
+    /// <summary>The node that gets this answer was last seen without an event store.</summary>
+    public bool SawNoStore { get; set; }
 
     /// <summary>The sums of all blocks that have events, in their order.</summary>
     public List<(ulong Block, ulong Sum)> Sums { get; } = [];
@@ -48,6 +56,12 @@ internal sealed class StoreDigest
 
     /// <summary>The store has all events of its cluster from this Lamport time on.</summary>
     public ulong WholeFrom => WholeFromOf(Lineages, Floor);
+
+    /// <summary>
+    /// The event clock that a default store has brought from another cluster; 0 for none. If it was ahead, no event of
+    /// this cluster has the times that were skipped.
+    /// </summary>
+    public ulong BroughtTime => StoreLineage.FirstOf(Lineages) >= Floor ? Floor : 0;
 
     /// <inheritdoc cref="WholeFrom"/>
     public static ulong WholeFromOf(List<StoreLineage> lineages, ulong floor) =>
@@ -74,9 +88,15 @@ internal sealed class StoreDigest
             before = block;
         }
 
-        if (KeptSum != 0)
+        byte flags = (byte)((IsTentative ? TentativeFlag : 0) | (SawNoStore ? SawNoStoreFlag : 0));
+        if (KeptSum != 0 || flags != 0)
         {
             Varint.WriteFixed(KeptSum, sizeof(ulong), output);
+        }
+
+        if (flags != 0)
+        {
+            output.WriteByte(flags);
         }
     }
 
@@ -113,6 +133,9 @@ internal sealed class StoreDigest
         }
 
         digest.KeptSum = parts.Rest.Length >= sizeof(ulong) ? parts.Fixed(sizeof(ulong)) : 0;
+        ulong flags = parts.Rest.IsEmpty ? 0 : parts.Fixed(sizeof(byte));
+        digest.IsTentative = (flags & TentativeFlag) != 0;
+        digest.SawNoStore = (flags & SawNoStoreFlag) != 0;
         return parts.IsDamaged ? null : digest;
     }
 }

@@ -51,7 +51,7 @@ internal static class HttpToken
             return options.Get(Settings.KeyringFile) + Suffix;
         }
 
-        return options.Config.Has(Settings.EventStore) ? options.Get(Settings.EventStore) + "/http-token" : null;
+        return options.Config.StorePath is { Length: > 0 } store ? store + "/http-token" : null;
     }
 
     private static string Save(string path, byte[] content) =>

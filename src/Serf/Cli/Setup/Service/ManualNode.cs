@@ -15,7 +15,7 @@ internal static class ManualNode
         NodePlace own = installer.Unit.Place;
         NodePlace?[] places = installer.Unit.IsUser || own.IsSetUp
             ? [own]
-            : [UserAccounts.PlaceOfCaller(context), NodePlace.Home(context)];
+            : [NodePlace.OfCaller(context), NodePlace.Home(context)];
         foreach (NodePlace? place in places)
         {
             if (place is not { IsSetUp: true })

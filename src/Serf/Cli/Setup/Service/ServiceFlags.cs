@@ -141,7 +141,7 @@ internal sealed class ServiceFlags(FlagSet flags)
     // The service would be a second node, and after "init" in another cluster.
     private static void ThrowIfBesideHome(CliContext context)
     {
-        NodePlace?[] homes = [NodePlace.Home(context), UserAccounts.PlaceOfCaller(context)];
+        NodePlace?[] homes = [NodePlace.Home(context), NodePlace.OfCaller(context)];
         if (Array.Find(homes, static one => one is not null && ServiceFiles.Exists(one.ConfigPath)) is { } home
             && !ServiceFiles.Exists(NodePlace.Service.ConfigPath))
         {

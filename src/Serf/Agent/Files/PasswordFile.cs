@@ -1,17 +1,12 @@
-using Serf.Agent.Files;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
-namespace Serf.Cli.Setup;
+namespace Serf.Agent.Files;
 
 /// <summary>Reads <c>/etc/passwd</c>. The static C library cannot load the modules for other user databases.</summary>
-internal static class UserAccounts
+internal static class PasswordFile
 {
     private const int FileSizeMax = 16 * 1024 * 1024;
-
-    /// <summary>The default place of the user who has called sudo; null for none.</summary>
-    public static NodePlace? PlaceOfCaller(CliContext context) =>
-        context.Environment("SUDO_UID") is { } user && HomeOf(user) is { } home ? NodePlace.In(home + "/.serf") : null;
 
     /// <param name="user">The number of the user.</param>
     /// <returns>Null if the file names no home directory.</returns>

@@ -1,0 +1,210 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Cluster.Store.Replication;
+
+/// <summary>
+/// Decides at the first state exchange whether a default store belongs to the cluster that the node has met, and
+/// whether it knows how far the node has got (<c>docs/protocol/event-store.md#the-default-store</c>). A configured
+/// store is trusted in both.
+/// </summary>
+/// <param name="store">Read here for the last time, before it is handed over.</param>
+internal sealed class ClusterReturn(
+    NodeContext node, EventStore store, UserEventState eventState, StoreWriter writer, UnsentEvents unsent,
+    IMemberView members, PeerClient peers)
+    : NodePart(node)
+{
+    private const int PeerCountMax = 32;
+
+    // While this many recorded members are alive, the record is not rewritten.
+    private const int PeerCountMin = 8;
+
+    // Members that get this node's clock at once. The others get it with their next event or state exchange.
+    private const int InformedCountMax = 32;
+
+    // The first release in which an agent has a store unless it is told otherwise.
+    private const int FirstMajor = 2;
+
+    private static readonly TimeSpan _recordDelay = TimeSpan.FromSeconds(1);
+
+    private readonly ulong _startPosition = store.End;
+    private readonly ulong _startTime = store.TimeMax + 1;
+    private readonly bool _isStale = store.IsStale;
+    private readonly bool _wasJoining = store.IsJoining;
+    private readonly bool _hasPastEvents = store.HasPast || store.End > 0;
+    private uint[] _peers = [.. store.Peers];
+
+    // The snapshot has shown that the node has handled the events before this time; 0 if the store knows of them.
+    private ulong _snapshotEnd;
+
+    /// <summary>The store has a past, and no peer has shown yet whether it is that of this cluster.</summary>
+    public bool IsOpen => Node.HasDefaultStore && _hasPastEvents && !eventState.IsContacted;
+
+    public void Start()
+    {
+        bool isJoining = Node.Options.ExpectsPeers && (_wasJoining || _startPosition == 0);
+        if (Node.HasDefaultStore && !writer.HasPast && isJoining != _wasJoining)
+        {
+            writer.Run(opened => opened.SetJoining(isJoining));
+        }
+    }
+
+    /// <summary>Another program may have run with the snapshot, and without the store.</summary>
+    /// <param name="time">The last event that the snapshot knows of.</param>
+    public void FollowSnapshot(ulong time)
+    {
+        if (time > writer.TimeMax)
+        {
+            _snapshotEnd = time + 1;
+            eventState.TimeMin = Math.Max(eventState.TimeMin, _snapshotEnd);
+            eventState.LastStay = eventState.LastStay?.Until(time);
+        }
+    }
+
+    /// <summary>Call this while <see cref="IsOpen"/>, before the events of the peer's state are merged.</summary>
+    /// <param name="digest">The peer's store; null for none.</param>
+    public void Decide(StoreDigest? digest, in FirstPeer peer, Instant now)
+    {
+        bool sharesLineage = StoreLineages.SharedSince(writer.Lineages, digest?.Lineages ?? []) is not null;
+        if (!IsSameCluster(digest, peer, sharesLineage))
+        {
+            Leave(now);
+        }
+        else if (writer.HasPast && (_isStale || HasRunWithoutStore(digest)))
+        {
+            Skip(peer.EventTime);
+        }
+        else if (_snapshotEnd > 0)
+        {
+            writer.Arrive(eventState.TimeMin);
+        }
+
+        // The peer has not believed this node's digest. Members whose clocks are behind send events that it refuses.
+        bool isAhead = peer.EventTime < eventState.TimeMin;
+        if (!sharesLineage && (digest is not null || isAhead))
+        {
+            ByteString name = digest?.Node ?? default;
+            Node.Later(at => Introduce(name, isAhead, at));
+        }
+    }
+
+    public void OnMembersChanged(Instant now)
+    {
+        if (Node.HasDefaultStore)
+        {
+            DueAt = Instant.Min(DueAt, _peers.Length == 0 ? now : now + _recordDelay);
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        DueAt = Instant.Never;
+        if (!eventState.IsContacted)
+        {
+            return;
+        }
+
+        List<uint> alive =
+            members.FindOthers(static member => member.Status == MemberStatus.Alive).ConvertAll(FingerprintOf);
+        if (alive.Count(_peers.Contains) < Math.Min(alive.Count, PeerCountMin))
+        {
+            uint[] recorded = [.. alive.Union(_peers).Take(PeerCountMax)];
+            _peers = recorded;
+            writer.Run(opened => opened.SetPeers(recorded));
+        }
+    }
+
+    // A name alone proves nothing: test and production may share theirs.
+    private static uint FingerprintOf(ClusterMember member) =>
+        EventOrigin.HashOf(ByteString.FromText($"{member.Name} {member.Address.Canonical()}").Span);
+
+    private bool IsSameCluster(StoreDigest? digest, in FirstPeer peer, bool sharesLineage)
+    {
+        // A new node that joins this one has no other cluster.
+        if (unsent.ArePast)
+        {
+            return true;
+        }
+
+        // Events from a time alone are meant for the cluster only if the node was looking for it then.
+        if (!writer.HasPast)
+        {
+            return _wasJoining;
+        }
+
+        // Of two nodes that are both in doubt, the one that joins gives way.
+        if (sharesLineage || peer.ListsThisNode || (peer.HasDialled && digest is { IsTentative: true }))
+        {
+            return true;
+        }
+
+        bool hasOtherLineage = writer.Lineages.Count > 0 && digest is { Lineages.Count: > 0 };
+        return !hasOtherLineage && members.FindOthers(member => _peers.Contains(FingerprintOf(member))).Count > 0;
+    }
+
+    // After a rollback and a second upgrade, the cluster remembers the other program. A snapshot is more exact.
+    private bool HasRunWithoutStore(StoreDigest? digest)
+    {
+        if (Node.Snapshot is not null
+            || members.Find(Node.Name.Span) is not { SharesWork: true, Release.Major: >= FirstMajor })
+        {
+            return false;
+        }
+
+        return digest is { SawNoStore: true }
+            || (Node.Swim.OwnMetaAtPeer is { } meta && ProgramRelease.In(meta).Major < FirstMajor);
+    }
+
+    private void Skip(ulong clusterTime)
+    {
+        eventState.LastStay = null;
+        eventState.TimeMin = Math.Max(eventState.TimeMin, clusterTime);
+        writer.Arrive(Math.Max(eventState.TimeMin, 1));
+        Node.Log.Write(
+            LogLevel.Info,
+            "serf: The event store lacks events that this node may have handled, so missed events are not fetched");
+    }
+
+    private void Leave(Instant now)
+    {
+        eventState.LastStay = null;
+        eventState.HasPast = false;
+        eventState.TimeMin = Math.Max(eventState.TimeMin, _startTime);
+        _peers = [];
+        writer.LeaveCluster(_startPosition, _startTime);
+        unsent.SkipEarlierAgents(_startPosition);
+        Node.Observer.OnClusterChanged(_startTime, now);
+        if (_startPosition > 0)
+        {
+            Node.Log.Write(
+                LogLevel.Info,
+                "serf: The events, jobs and keys that were stored before this start are not from this cluster, "
+                + "and are not passed on");
+        }
+    }
+
+    private void Introduce(ByteString name, bool isAhead, Instant now)
+    {
+        if (members.Find(name.Span) is { } member)
+        {
+            peers.Exchange(member.Address, now, static (_, _) => { });
+        }
+
+        if (isAhead)
+        {
+            peers.CompareWithSome(InformedCountMax, isWhole: false, now, static (_, _) => { });
+        }
+    }
+}
+
+/// <summary>What the first state exchange of a node shows about the other side.</summary>
+/// <param name="EventTime">Its event clock.</param>
+/// <param name="ListsThisNode">It has known this node's name before.</param>
+/// <param name="HasDialled">It has begun the exchange.</param>
+internal readonly record struct FirstPeer(ulong EventTime, bool ListsThisNode, bool HasDialled);

@@ -1,0 +1,230 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using System.Linq;
+using Serf.Blackbox.Harness;
+using Xunit;
+
+namespace Serf.Blackbox.Events;
+
+/// <summary>Agents that no setting gives an event store.</summary>
+public sealed class DefaultStoreTests : BlackboxTest
+{
+    private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    [Theory]
+    [InlineData("STATE_DIRECTORY", "stores")]
+    [InlineData("XDG_STATE_HOME", "serf/stores")]
+    [InlineData("HOME", ".local/state/serf/stores")]
+    public void The_start_names_a_private_directory_of_the_node(string variable, string parent)
+    {
+        Agent agent = StartWith("../web 1", new() { [StateHome.Variable] = "", [variable] = Folder });
+
+        string store = PathOf(parent + "/%2E.%2Fweb%201");
+        agent.Process.WaitForOutput("Storing events in " + store);
+        Assert.Equal(Private, File.GetUnixFileMode(store));
+        Assert.Equal(Private, File.GetUnixFileMode(PathOf(parent)));
+    }
+
+    [Fact]
+    public void The_flag_or_an_empty_variable_turns_it_off()
+    {
+        Agent[] agents = [Start("a", "-event-store=off"), StartWith("b", new() { ["SERF_EVENT_STORE"] = "" })];
+
+        Assert.All(agents, static agent => Assert.Equal(1, agent.Cli("event", "-expires=1m", "note").ExitCode));
+        Assert.Empty(Directory.GetFileSystemEntries(StateHome.Current));
+        Assert.False(Directory.Exists("off"));
+    }
+
+    [Fact]
+    public void A_returning_node_runs_each_missed_item_and_one_of_the_missed_restarts()
+    {
+        Agent sender = Start("a");
+        string[] flags = ["-join=" + sender.Gossip, "-event-handler=user=" + Recorder("runs")];
+        Agent worker = Start("b", flags);
+        sender.Run("event", "-coalesce=false", "item", "0");
+        AwaitRecorded("runs", 1);
+        Stop(worker);
+        for (int number = 1; number <= 5; number++)
+        {
+            sender.Run("event", "-coalesce=false", "item", $"{number}");
+            sender.Run("event", "restart", $"{number}");
+        }
+
+        Restart(worker, flags);
+        AwaitRecorded("runs", 7);
+        sender.Run("event", "-coalesce=false", "item", "6");
+
+        AwaitRecorded("runs", 8);
+        Assert.Equal(["0", "1", "2", "3", "4", "5", "6"], PayloadsOf("item"));
+        Assert.Equal(["5"], PayloadsOf("restart"));
+    }
+
+    [Fact]
+    public void A_returning_node_finds_the_one_store_among_agents_without()
+    {
+        Agent plain = Start("a", "-event-store=off");
+        Agent sender = Start("s", "-join=" + plain.Gossip);
+        string[] flags = ["-event-handler=user=" + Recorder("runs")];
+        Agent worker = Start("b", [.. flags, "-join=" + plain.Gossip]);
+        sender.Run("event", "-coalesce=false", "item", "0");
+        AwaitRecorded("runs", 1);
+        Stop(worker);
+        sender.Run("event", "-coalesce=false", "item", "1");
+        Agent late = Start("c", "-event-store=off", "-join=" + sender.Gossip);
+
+        Restart(worker, [.. flags, "-join=" + late.Gossip]);
+
+        AwaitRecorded("runs", 2, TimeSpan.FromSeconds(10));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Nothing_from_before_a_restart_runs_on_another_cluster(bool hadPeer)
+    {
+        Agent trial = Start("b");
+        if (hadPeer)
+        {
+            Start("old", "-join=" + trial.Gossip);
+        }
+
+        trial.Run("queue", "-create", "mail");
+        trial.Run("event", "mail", "trial");
+        trial.Run("event", "-coalesce=false", "wipe", "trial");
+        Stop(trial);
+        Agent server = Start("a", "-event-handler=user:wipe=" + Recorder("runs"), "-event-handler=one:mail=" + Recorder("jobs"));
+
+        Agent moved = Restart(trial, "-join=" + server.Gossip, "-event-handler=user:note=" + Recorder("notes"));
+        moved.Process.WaitForOutput("1 jobs of 'mail' are dropped");
+        moved.Run("event", "-coalesce=false", "wipe", "real");
+        moved.Run("event", "mail", "real");
+        AwaitRecorded("jobs", 1);
+        server.Run("event", "-coalesce=false", "note");
+
+        AwaitRecorded("notes", 1);
+        Assert.EndsWith("|real", Assert.Single(AwaitRecorded("runs", 1)), StringComparison.Ordinal);
+        Assert.EndsWith("|real", Assert.Single(Recorded("jobs")), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_job_of_a_lone_agent_outlasts_its_restart_until_a_worker_joins()
+    {
+        Agent seed = Start("a");
+        seed.Run("queue", "-create", "mail");
+        seed.Run("event", "mail", "kept");
+        Stop(seed);
+        seed = Restart(seed);
+
+        Start("b", "-join=" + seed.Gossip, "-event-handler=one:mail=" + Recorder("jobs"));
+
+        AwaitRecorded("jobs", 1);
+    }
+
+    [Fact]
+    public void A_run_that_ends_its_agent_is_not_repeated()
+    {
+        string[] flags = [$"-event-handler=user={Recorder("runs")}; [ $SERF_USER_EVENT != reboot ] || kill -9 $(cat {PathOf("pid")})"];
+        Agent agent = Start("a", flags);
+        Write("pid", $"{agent.Process.Id}");
+        _ = agent.Cli("event", "-coalesce=false", "reboot");
+        agent.Process.WaitForExit();
+
+        agent = Restart(agent, flags);
+        agent.Process.WaitForOutput("the agent ended during the run");
+        agent.Run("event", "-coalesce=false", "note");
+
+        Assert.Equal(["reboot", "note"], AwaitRecorded("runs", 2, TimeSpan.FromSeconds(10)).Select(static run => run.Split('|')[1]));
+    }
+
+    [Fact]
+    public void No_event_is_repeated_after_a_time_without_the_store()
+    {
+        Agent sender = Start("a");
+        string[] flags = ["-join=" + sender.Gossip, "-event-handler=user=" + Recorder("runs")];
+        Agent node = Start("b", flags);
+        sender.Run("event", "-coalesce=false", "item", "0");
+        AwaitRecorded("runs", 1);
+        Stop(node);
+        node = Keep(new Agent(Binaries.Peer, "b", node.Address, flags)).Started();
+        sender.AwaitStatuses("a=alive b=alive");
+        sender.Run("event", "-coalesce=false", "item", "1");
+        AwaitRecorded("runs", 2);
+        Stop(node);
+
+        Keep(new Agent(Binaries.Ours, "b", node.Address, flags)).Started();
+        sender.AwaitStatuses("a=alive b=alive");
+        sender.Run("event", "-coalesce=false", "item", "2");
+
+        AwaitRecorded("runs", 3);
+        Assert.Equal(["0", "1", "2"], PayloadsOf("item"));
+    }
+
+    [Fact]
+    public void Without_a_usable_directory_events_run_and_jobs_are_refused()
+    {
+        Agent agent = StartWith(
+            "a",
+            new() { [StateHome.Variable] = StateHome.Unusable },
+            "-event-handler=user:note=" + Recorder("runs"),
+            "-event-handler=one:mail=true");
+
+        agent.Run("event", "-coalesce=false", "note");
+
+        AwaitRecorded("runs", 1);
+        Assert.Equal(1, agent.Cli("event", "mail").ExitCode);
+        Assert.Single(agent.Process.Lines, static line => line.Text.Contains("Running without an event store", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_second_agent_of_the_same_name_starts_without_the_store()
+    {
+        Start("a");
+
+        Start("a").Process.WaitForOutput("is in use by another agent");
+    }
+
+    [Fact]
+    public void A_configured_store_replaces_default_ones_as_voters()
+    {
+        Agent laptop = Start("a");
+        Agent other = Start("b", "-join=" + laptop.Gossip);
+        laptop.Run("once", "first", "--", "true");
+        Agent server = Start("c", "-join=" + laptop.Gossip, "-event-store=" + PathOf("events"));
+
+        Eventually.True("only the server votes", Eventually.Patience, () => server.Run("info").Contains("voters = c\n", StringComparison.Ordinal), () => server.Run("info"));
+        laptop.Process.Send(Signal.Kill);
+        other.Process.Send(Signal.Kill);
+
+        Assert.Equal("ran\n", server.Run("once", "second", "--", "echo", "ran"));
+    }
+
+    [Fact]
+    public void Reset_removes_the_stores_of_stopped_agents()
+    {
+        Dictionary<string, string> home = new() { ["HOME"] = Folder };
+        Agent agent = Start("a");
+        Assert.Contains("an agent still uses", CliResult.Of(Binaries.Ours, home, ["reset", "-yes"]).Error, StringComparison.Ordinal);
+        Stop(agent);
+
+        CliResult reset = CliResult.Of(Binaries.Ours, home, ["reset", "-yes"]);
+
+        Assert.Contains(StateHome.StoreOf("a"), reset.Output, StringComparison.Ordinal);
+        Assert.False(Directory.Exists(StateHome.StoreOf("a")));
+    }
+
+    private static void Stop(Agent agent)
+    {
+        agent.Process.Send(Signal.Interrupt);
+        agent.Process.WaitForExit();
+    }
+
+    private Agent StartWith(string name, Dictionary<string, string> environment, params string[] flags) =>
+        Keep(new Agent(Binaries.Ours, name, NextAddress(), flags, environment)).Started();
+
+    private Agent Restart(Agent stopped, params string[] flags) =>
+        Keep(new Agent(Binaries.Ours, stopped.Name, stopped.Address, flags)).Started();
+
+    private IEnumerable<string> PayloadsOf(string name) =>
+        Recorded("runs").Select(static run => run.Split('|')).Where(run => run[1] == name).Select(static run => run[3]);
+}
