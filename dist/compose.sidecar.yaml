@@ -48,10 +48,14 @@ services:
       # and the one that commands in this container send.
       SERF_AGENT_RPC_AUTH: &token ${SERF_RPC_AUTH:?set it to another output of serf keygen}
       SERF_RPC_AUTH: *token
-      # Waits while the application restarts, posts the payload, and fails if the application refuses it.
+      # Waits while the application restarts, posts the payload, and fails without a 2xx. wget follows redirects, so
+      # the last line looks for one.
       CALL_APP: |
         until timeout 3 wget -q -O /dev/null http://app:8081/ready 2>/dev/null; do sleep 1; done
-        wget -q -O - --post-data="$$(cat)" "http://app:8081/cgi-bin/$$SERF_USER_EVENT?$$SERF_EVENT_ID"
+        exec 3>&1
+        head=$$(wget -S -q -O - --post-data="$$(cat)" "http://app:8081/cgi-bin/$$SERF_USER_EVENT?$$SERF_EVENT_ID" 2>&1 >&3) ||
+          { echo "$$head" | tail -n 1; exit 1; }
+        ! echo "$$head" | grep '^ *HTTP/[0-9.]* 3'
     volumes: ["sidecar:/data"]
 
   # Replace this service with your application. It takes events and jobs on port 8081, which all containers of this file

@@ -76,10 +76,14 @@ spec:
             - {name: SERF_AGENT_TAGS, value: role=web}
             - name: APP_IS_UP
               value: timeout 3 wget -q -O /dev/null http://127.0.0.1:8081/ready 2>/dev/null
-            # Posts the payload, and fails if the application refuses it.
+            # Posts the payload, and fails without a 2xx. wget follows redirects, so the last line looks for one.
             - name: CALL_APP
               value: |
-                wget -q -O - --post-data="`cat`" "http://127.0.0.1:8081/cgi-bin/$SERF_USER_EVENT?$SERF_EVENT_ID"
+                payload=`cat`
+                exec 3>&1
+                head=`wget -S -q -O - --post-data="$payload" "http://127.0.0.1:8081/cgi-bin/$SERF_USER_EVENT?$SERF_EVENT_ID" 2>&1 >&3` ||
+                  { echo "$head" | tail -n 1; exit 1; }
+                ! echo "$head" | grep '^ *HTTP/[0-9.]* 3'
             # A new pod gets the kept configuration before its application listens.
             - name: SERF_AGENT_EVENT_HANDLERS
               value: |

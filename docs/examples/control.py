@@ -19,7 +19,7 @@ for node, role in (ALPHA, "web"), (BETA, "web"), (GAMMA, "db"):
 call(ALPHA + "join?address=127.0.0.3&address=127.0.0.4", b"")
 await_members("tag=role=web", 2)
 
-print(call(ALPHA + "event/backup?wait=30s&counts=true", b"logs")[-1])
+print(call(ALPHA + "event/backup?wait=30s", b"logs")[-1])
 for line in call(ALPHA + "query/system?tag=role=db", b""):
     print(line)
 

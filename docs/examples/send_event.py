@@ -1,12 +1,10 @@
 from agent import call
 
-lines = call("/v1/event/backup?wait=30s", b"logs")
-print("event", lines[0]["id"])
+sent, *nodes, verdict = call("/v1/event/backup?wait=30s", b"logs")
+print("event", sent["id"], "has succeeded" if verdict["success"] else "has not succeeded")
 
-# The other lines report progress, so a node can appear more than once. Keep the last line for each node.
-nodes = {line["node"]: line for line in lines[1:]}
-
-for name, node in sorted(nodes.items()):
+for node in nodes:
+    name = node["node"]
     if node["success"]:
         print(name, "succeeded")
     elif node["state"] == "ended":

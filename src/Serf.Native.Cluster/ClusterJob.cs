@@ -81,7 +81,8 @@ public sealed class SendJobOptions
 {
     /// <summary>
     /// Makes a repeat safe: a job with the queue, key and payload of an open job, or of one of the last 100,000, is not
-    /// sent again. Null for none. A job with a key carries no trace.
+    /// sent again. The repeat of a failed job is rejected, and a canceled or expired job frees its key. Null for none.
+    /// A job with a key carries no trace.
     /// </summary>
     public string? Key { get; set; }
 

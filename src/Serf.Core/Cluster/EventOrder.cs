@@ -30,6 +30,6 @@ internal readonly record struct EventReceipt(EventId Id, bool IsRepeat = false)
     /// <summary>See <see cref="UserEvent.DueAt"/>. Also 0 for the repeat of a job that has ended.</summary>
     public long DueAt { get; init; }
 
-    /// <summary>What the sender of a delayed job or of a repeat should know; null for nothing.</summary>
+    /// <summary>What the sender of a delayed job should know; null for nothing.</summary>
     public string? Warning { get; init; }
 }

@@ -29,7 +29,7 @@ public sealed class HttpControlTests : BlackboxTest
         b.AwaitStatuses("a=alive b=alive c=alive", _patience);
         using HttpPort port = new(a.Address);
 
-        string[] sent = Lines(port.Post("/v1/event/deploy?coalesce=false&wait=30s&counts=true", "v1"));
+        string[] sent = Lines(port.Post("/v1/event/deploy?wait=30s", "v1"), status: 424);
         Assert.Equal("""{"kind":"done","counted":2,"succeeded":1,"failed":1,"success":false}""", sent[^1]);
         string id = JsonNode.Parse(sent[0])!["id"]!.GetValue<string>();
         Write("mended", "");
@@ -52,6 +52,19 @@ public sealed class HttpControlTests : BlackboxTest
         Assert.EndsWith("}\n{\"error\":\"no member is named 'nobody'\"}\n", other.Get("/v1/history?node=b,nobody").Body, StringComparison.Ordinal);
         CliResult wrong = b.Cli("history", "-node=nobody");
         Assert.Equal((1, "Error reading history: no member is named 'nobody'\n"), (wrong.ExitCode, wrong.Output));
+    }
+
+    [Theory]
+    [InlineData("", 10)]
+    [InlineData("?coalesce=true", 1)]
+    public void Events_are_coalesced_only_on_request(string parameters, int runCount)
+    {
+        Agent agent = StartWithPort("a", [$"-event-handler=user:purge=echo run >>{PathOf("runs")}"]);
+        using HttpPort port = new(agent.Address);
+
+        Assert.All(Enumerable.Range(0, 10), page => Assert.Equal(200, port.Post("/v1/event/purge" + parameters, $"{page}").Status));
+
+        Assert.InRange(AwaitRecorded("runs", runCount).Length, runCount, runCount == 1 ? 9 : 10);
     }
 
     [Fact]
@@ -110,10 +123,10 @@ public sealed class HttpControlTests : BlackboxTest
     public void A_client_that_closes_its_side_gets_the_answer_and_one_that_is_gone_frees_its_place()
     {
         Agent agent = StartWithPort("a", [$"-event-handler=user=while test -e {Write("hold", "")}; do sleep 0.1; done"]);
-        using (StreamReader answer = Begin(agent.Address, "POST /v1/event/a?wait=1m&counts=true", closesSide: true))
+        using (StreamReader answer = Begin(agent.Address, "POST /v1/event/a?wait=1m&output=true", closesSide: true))
         {
             File.Delete(PathOf("hold"));
-            Assert.EndsWith("\"succeeded\":1,\"failed\":0,\"success\":true}\n", answer.ReadToEnd(), StringComparison.Ordinal);
+            Assert.EndsWith("\"succeeded\":1,\"failed\":0,\"success\":true}\n", answer.ReadToEnd().TrimEnd(' '), StringComparison.Ordinal);
         }
 
         using HttpPort port = new(agent.Address);
@@ -147,9 +160,9 @@ public sealed class HttpControlTests : BlackboxTest
         using StreamReader events = Begin(proxy, "GET /v1/events?type=user");
         using StreamReader history = Begin(proxy, "GET /v1/history?follow=true&name=deploy");
         using StreamReader members = Begin(proxy, "GET /v1/members?wait=1h");
-        using StreamReader sent = Begin(proxy, "POST /v1/event/deploy?wait=1h");
+        using StreamReader sent = Begin(proxy, "POST /v1/event/deploy?wait=1h&output=true");
         string id = JsonNode.Parse(sent.ReadLine()!)!["id"]!.GetValue<string>();
-        using StreamReader results = Begin(proxy, $"GET /v1/events/{id}?wait=1h");
+        using StreamReader results = Begin(proxy, $"GET /v1/events/{id}?wait=1h&output=true");
         using StreamReader query = Begin(proxy, "POST /v1/query/load?ack=true&timeout=5m");
         agent.Run("tags", "-set=role=web");
 
@@ -187,9 +200,9 @@ public sealed class HttpControlTests : BlackboxTest
         return reader;
     }
 
-    private static string[] Lines((int Status, string Body) answer)
+    private static string[] Lines((int Status, string Body) answer, int status = 200)
     {
-        Assert.True(answer.Status == 200, answer.Body);
+        Assert.True(answer.Status == status, answer.Body);
         return answer.Body.Split('\n')[..^1];
     }
 

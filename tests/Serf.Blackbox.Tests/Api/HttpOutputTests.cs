@@ -114,7 +114,7 @@ public sealed class HttpOutputTests : FileCluster
         HttpPort port = Keep(new HttpPort(ci.Address));
         Assert.Equal(503, port.Get($"/v1/events/{id}?output=true").Status);
         Assert.Matches(
-            """^{"id":.*\n{"kind":"no-output","error":"too many.*\n({"node".*\n)+$""",
+            """^{"id":.*\n{"kind":"no-output","error":"too many.*\n({"node".*\n)+{"kind":"done".*\n$""",
             port.Post("/v1/event/deploy?wait=1m&output=true", "").Body);
         Write("go", "");
         Assert.All(others, other => Assert.Equal(["hello", "hello", "ok", "ok"], Printed(other).Order()));

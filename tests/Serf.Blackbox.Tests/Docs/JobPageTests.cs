@@ -52,7 +52,7 @@ public sealed partial class JobPageTests : BlackboxTest
 
         string mistyped = Run(shell, Step("send.py").Replace("/mail", "/mial", StringComparison.Ordinal));
 
-        Assert.Contains("this node knows no queue \"mial\"", mistyped, StringComparison.Ordinal);
+        Assert.Contains("has created the queue \"mial\"", mistyped, StringComparison.Ordinal);
         Assert.Empty(Run(shell, Step("send.py")));
     }
 
@@ -66,6 +66,19 @@ public sealed partial class JobPageTests : BlackboxTest
         using PageShell shell = new(Folder);
 
         Assert.Contains("ok", Run(shell, $"echo '{{\"payload\":\"a@b\"}}' | timeout 20 {program} {file}"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_stray_line_decides_not_even_the_first_job_of_the_sample()
+    {
+        using PageShell shell = StartWorker();
+        Run(shell, """
+            sed -i 's/^    job = .*/&; print("ok 200", flush=True); __import__("time").sleep(0.3)/' worker.py
+            sed -i 's/worker.py/& # v2/' conf/mail.json
+            serf reload
+            """);
+
+        Assert.Contains("not an address", Run(shell, "! serf event -wait mail nobody"), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -115,6 +115,20 @@ public sealed partial class RecipeTests : BlackboxTest
             "2 /purge /early", "2 /purge /prices", "1 /mail anna@example.com");
     }
 
+    [Theory]
+    [InlineData(202, "0")]
+    [InlineData(302, "1")]
+    [InlineData(500, "1")]
+    public void The_sidecar_takes_only_a_2xx_for_a_success(int status, string exitCode)
+    {
+        Require.Isolation("curl", "python3");
+        string script = Install("/etc/serf/handlers/call-app");
+        string application = _page["app.py"].Replace("(200)", $"({status})", StringComparison.Ordinal);
+        Run($"python3 {Write("app.py", application)} > requests 2> app.log &");
+
+        Await($"echo anna | SERF_USER_EVENT=mail sh {script} > /dev/null 2>&1 && echo 0 || echo $?", exitCode);
+    }
+
     [Fact]
     public void HAProxy_follows_the_members()
     {

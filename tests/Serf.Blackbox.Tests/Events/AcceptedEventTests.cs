@@ -130,7 +130,10 @@ public sealed class AcceptedEventTests : BlackboxTest
         foreach (string path in (string[])["/v1/event/mail", "/v1/event/news?wait=1s"])
         {
             (int status, string body) = http.Post(path, "");
-            Assert.Equal((200, count), (status, CountIn(body)));
+
+            // A wait fails for the member that is missing.
+            bool fails = count > 0 && path.Contains("wait", StringComparison.Ordinal);
+            Assert.Equal((fails ? 424 : 200, count), (status, CountIn(body)));
         }
 
         using RpcConnection rpc = app.Connect();

@@ -72,7 +72,8 @@ public sealed class OutcomeTableTests : MixedTest
         yield return ("query", caller.Cli(["query", $"-timeout={time}", .. flags]).ExitCode == 0);
 
         string parameters = $"coalesce=false&wait={time}&tag={Uri.EscapeDataString(filter)}&expect={Uri.EscapeDataString(expect)}";
-        string summary = port.Post($"/v1/event/work?{parameters}", "").Body.TrimEnd('\n').Split('\n')[^1];
-        yield return ("HTTP", (bool)JsonNode.Parse(summary)!["success"]!);
+        (int status, string body) = port.Post($"/v1/event/work?{parameters}", "");
+        yield return ("HTTP", (bool)JsonNode.Parse(body.TrimEnd('\n').Split('\n')[^1])!["success"]!);
+        yield return ("HTTP status", status == 200);
     }
 }

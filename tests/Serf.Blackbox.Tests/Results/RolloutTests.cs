@@ -252,7 +252,7 @@ public sealed class RolloutTests : MixedTest
     }
 
     [Fact]
-    public void An_item_does_not_excuse_a_node_that_owes_an_ordinary_handler()
+    public void The_wait_for_a_job_does_not_count_a_node_that_owes_an_ordinary_handler()
     {
         string[] Flags(string name) => [$"-event-store={PathOf(name)}", "-event-handler=one:deploy=true", "-event-handler=user:deploy=cat"];
         Agent first = Start("first", Flags("first"));
@@ -264,8 +264,8 @@ public sealed class RolloutTests : MixedTest
 
         CliResult result = first.Cli("event", "-wait", "deploy", "v2");
 
-        Assert.Equal(1, result.ExitCode);
-        Assert.EndsWith("1 of 2 nodes succeeded\n", result.Output, StringComparison.Ordinal);
+        Assert.Equal(0, result.ExitCode);
+        Assert.EndsWith("1 of 1 nodes succeeded\n", result.Output, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -99,8 +99,7 @@ public sealed class DelaySenderTests : BlackboxTest
             ["news?delay=1s", "mail?delay=", "mail?delay=5", "mail?delay=-1s", "mail?delay=2401h", "mail?delay=1s&delay=2s"],
             (string path) => Assert.Equal(400, port.Post("/v1/event/" + path, "x").Status));
 
-        // An event is sent without a key that cannot be used, but never without its delay.
-        Assert.Equal(400, port.Post("/v1/event/news?delay=1s", "x", "k").Status);
+        Assert.Equal(409, port.Post("/v1/event/news?delay=1s", "x", "k").Status);
         agent.Run("event", "-wait", "news", "last");
         agent.Run("event", "-wait", "mail", "last");
         Assert.EndsWith("|last", Assert.Single(Recorded("events")), StringComparison.Ordinal);

@@ -40,7 +40,7 @@ public sealed class JobKeyTests : BlackboxTest
     }
 
     [Fact]
-    public void A_key_that_cannot_be_used_fails_the_command_and_is_a_warning_over_HTTP()
+    public void A_key_that_cannot_be_used_is_an_error()
     {
         Agent agent = StartWorker();
         using HttpPort port = new(agent.Address);
@@ -48,13 +48,45 @@ public sealed class JobKeyTests : BlackboxTest
         AssertFails("knows no queue \"news\"", agent.Cli("event", "-key=k", "news"));
         AssertFails("-key must not be empty", agent.Cli("event", "-key=", "mail"));
         AssertFails("-key is for one job", agent.Cli("event", "-key=k", "-stdin", "mail"));
-        JsonNode[] answers = [Post(port, "news", "k"), Post(port, "news", "k"), Post(port, "mail", "")];
+        Assert.Equal(409, port.Post("/v1/event/news", "anna", "k").Status);
+        Assert.Equal(409, port.Post("/v1/event/mail", "anna", "").Status);
 
-        Assert.NotEqual((string)answers[0]["id"]!, (string)answers[1]["id"]!);
-        Assert.All(answers, static answer => Assert.Null(answer["repeat"]));
-        Assert.All(
-            answers,
-            static answer => Assert.Contains("the key cannot be used", (string)answer["warning"]!, StringComparison.Ordinal));
+        agent.Run("event", "-wait", "news", "last");
+        Assert.Equal(["last"], Recorded("news"));
+    }
+
+    [Fact]
+    public void A_key_creates_the_queue_of_a_name_without_a_handler()
+    {
+        Agent agent = StartWorker();
+        using HttpPort port = new(agent.Address);
+
+        JsonNode[] answers = [Post(port, "mial", "k"), Post(port, "mial", "k")];
+        string delayed = agent.Run("event", "-print-id", "-key=k", "-delay=1h", "remind");
+
+        Assert.Equal((string)answers[0]["id"]!, (string)answers[1]["id"]!);
+        Assert.Contains("did you mean \"mail\"", (string)answers[0]["warning"]!, StringComparison.Ordinal);
+        Assert.Contains(delayed.Trim(), agent.Run("queue", "-list", "remind"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_repeat_of_a_failed_job_is_an_error_and_that_of_a_discarded_one_a_new_job()
+    {
+        Agent agent = StartWorker();
+        using HttpPort port = new(agent.Address);
+        (int status, string body) = port.Post("/v1/event/broken?wait=30s", "anna", "k");
+        string id = (string)JsonNode.Parse(body.Split('\n')[0])!["id"]!;
+        Assert.Equal(424, status);
+
+        (status, body) = port.Post("/v1/event/broken", "anna", "k");
+        Assert.Equal(409, status);
+        Assert.Contains($"/v1/jobs/{id}/retry", body, StringComparison.Ordinal);
+        AssertFails($"serf queue -retry={id}", agent.Cli("event", "-key=k", "broken", "anna"));
+
+        agent.Run("queue", $"-cancel={id}");
+        JsonNode again = Post(port, "broken", "k");
+        Assert.False((bool)again["repeat"]!);
+        Assert.NotEqual(id, (string)again["id"]!);
     }
 
     private static void AssertFails(string reason, CliResult result)
@@ -73,7 +105,11 @@ public sealed class JobKeyTests : BlackboxTest
     private Agent StartWorker()
     {
         string address = NextAddress();
-        string[] flags = [HttpPort.Flag(address), $"-event-store={PathOf("store")}", "-event-handler=one:mail=echo sent to $(cat)"];
+        string[] flags =
+        [
+            HttpPort.Flag(address), $"-event-store={PathOf("store")}", "-event-handler=one:mail=echo sent to $(cat)",
+            "-event-handler=one:broken=exit 3", $"-event-handler=user:news=cat >>{PathOf("news")}",
+        ];
         return Keep(new Agent(Binaries.Ours, "n1", address, flags)).Started();
     }
 }

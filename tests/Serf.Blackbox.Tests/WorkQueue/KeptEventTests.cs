@@ -61,7 +61,7 @@ public sealed class KeptEventTests : QueueTest
         Keep(new Agent(Binaries.Ours, "n0", address, [$"-event-store={PathOf("events")}", HttpPort.Flag(address)])).Started();
         using HttpPort http = new(address);
 
-        JsonNode line = JsonNode.Parse(http.Post("/v1/event/queue?wait=30s", "").Body.TrimEnd().Split('\n')[^1])!;
+        JsonNode line = JsonNode.Parse(http.Post("/v1/event/queue?wait=30s", "").Body.TrimEnd().Split('\n')[^2])!;
 
         Assert.Equal("no-handler", (string?)line["state"]);
         Assert.StartsWith("The event is kept until ", (string?)line["kept"], StringComparison.Ordinal);

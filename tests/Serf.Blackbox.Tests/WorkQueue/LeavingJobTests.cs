@@ -11,15 +11,15 @@ public sealed class LeavingJobTests : BlackboxTest
     [InlineData("-event-handler=one:retire=LEAVE && sleep 1", "succeeded")]
     [InlineData("-event-handler=one:retire=LEAVE && exit 3", "failed.*exit status 3")]
     [InlineData("-event-handler=one:retire,retries:1=LEAVE && exit 3", "waiting.*exit status 3")]
-    [InlineData("-event-handler=one:retire,retries:1=LEAVE && sleep 3 && kill $$", "succeeded")]
-    [InlineData("-event-handler=one:retire,retries:1=LEAVE && exit 143", "succeeded")]
+    [InlineData("-event-handler=one:retire,retries:1=LEAVE && sleep 3 && kill $$", "failed.*ended during the run")]
+    [InlineData("-event-handler=one:retire,retries:1=LEAVE && exit 143", "failed.*exit status 143")]
     [InlineData("-event-handler=one:retire,retries:1=LEAVE && kill -SEGV $$", "failed")]
     [InlineData("-event-worker=one:retire=while read -r _; do LEAVE; echo error no GPU; done", "failed.*no GPU")]
     public void The_result_is_that_of_the_handler(string flag, string state) =>
         Assert.Matches("(?s)State: +" + state, RunJob(flag));
 
     [Theory]
-    [InlineData(30, "no live node has a result")]
+    [InlineData(30, "n1: failed: it has called serf leave, and has no result")]
     [InlineData(2, "n1: failed.*exit status 1")]
     public void A_sender_that_waits_never_takes_a_failure_for_a_success(int seconds, string line)
     {
@@ -34,12 +34,12 @@ public sealed class LeavingJobTests : BlackboxTest
     }
 
     [Fact]
-    public void A_job_that_waits_for_the_end_of_its_agent_continues_and_counts_as_done()
+    public void A_job_that_waits_for_the_end_of_its_agent_continues_and_is_failed()
     {
         string job = RunJob(
             "-event-handler=one:retire,retries:3=LEAVE; while kill -0 $PPID 2>/dev/null; "
             + $"do sleep 1; done; echo yes >>{PathOf("continued")}");
-        Assert.Matches("State: +succeeded", job);
+        Assert.Matches("(?s)State: +failed.*has no result", job);
         AwaitRecorded("continued", 1);
     }
 
@@ -63,9 +63,9 @@ public sealed class LeavingJobTests : BlackboxTest
         other.Run("queue", "-resume");
 
         Eventually.True(
-            "the job counts as done",
+            "the job is failed",
             TimeSpan.FromMinutes(3),
-            () => other.Run("queue", $"-id={id}").Contains("succeeded", StringComparison.Ordinal),
+            () => other.Run("queue", $"-id={id}").Contains("has no result", StringComparison.Ordinal),
             pause: TimeSpan.FromSeconds(1));
         Assert.Contains("n1", other.Run("members", "-status=left"), StringComparison.Ordinal);
     }

@@ -149,36 +149,65 @@ public sealed class AwaitedJobTests
     }
 
     [Theory]
-    [InlineData(Listener, null, OutcomeVerdict.Success)]
-    [InlineData(Listener, SimRun.ExitFailure, OutcomeVerdict.TooFew)]
-    [InlineData("user=listen", SimRun.ExitFailure, OutcomeVerdict.TooFew)]
-    internal void Another_handler_of_the_name_is_waited_for(string handler, string? failure, OutcomeVerdict verdict)
+    [InlineData(null, SimRun.ExitFailure, 0.2, OutcomeVerdict.Success)]
+    [InlineData(null, null, 600, OutcomeVerdict.Success)]
+    [InlineData(SimRun.ExitFailure, null, 0.2, OutcomeVerdict.TooFew)]
+    internal void Other_handlers_neither_decide_nor_hold_up_the_wait(
+        string? ofJob, string? ofOthers, double seconds, OutcomeVerdict verdict)
     {
-        _program = run =>
-        {
-            if (run.Handler == "listen")
-            {
-                (run.Duration, run.Failure) = (TimeSpan.FromSeconds(2), failure);
-            }
-        };
-        Form([Worker, Worker, handler]);
+        _program = run => (run.Duration, run.Failure) =
+            run.Handler == "listen" ? (TimeSpan.FromSeconds(seconds), ofOthers) : (run.Duration, ofJob);
+        Form([Worker, "user:queue,retries:0=listen"]);
+        AddHandler(_cluster.Machines[1], "user=listen");
+        Instant start = Sender.Now;
 
         Client client = Finish(Send());
 
-        Assert.Equal((verdict, 2), (client.Outcome.Verdict, client.Outcome.CountedCount));
+        Assert.Equal((verdict, 1), (client.Outcome.Verdict, client.Outcome.CountedCount));
+        Assert.Equal(seconds < 1 ? RunState.Ended : RunState.Waiting, client.Of(_cluster.Machines[2]).State);
+        Assert.InRange((client.EndedAt - start).TotalSeconds, 0, 3);
     }
 
-    [Fact]
-    public void A_handler_that_was_removed_after_its_failure_still_counts()
+    [Theory]
+    [InlineData("nothing", OutcomeVerdict.JobQueued)]
+    [InlineData("cancel", OutcomeVerdict.JobWithoutResult)]
+    [InlineData("worker", OutcomeVerdict.Success)]
+    internal void The_wait_goes_on_when_all_nodes_have_run_their_handlers_for_all_events(
+        string then, OutcomeVerdict verdict)
     {
-        _program = static run => run.Failure = run.Handler == "listen" ? SimRun.ExitFailure : null;
-        Form([Worker, Listener]);
-        EventId id = Finish(Send()).Id;
-        _cluster.Machines[2].Handlers.Clear();
-        _cluster.Machines[2].Agent!.Reload();
+        Form(["user=listen"]);
+        AddHandler(_cluster.Machines[0], "user=listen");
+        Sender.Enter(node => Assert.Null(node.Jobs.Create(_queue, Sender.Now)));
+        _cluster.Run(2);
+        Client client = Send(limitSeconds: 20);
         _cluster.Run(5);
+        Assert.Equal(Instant.Never, client.EndedAt);
 
-        Assert.Equal(OutcomeVerdict.TooFew, Finish(Watch(Sender, id)).Outcome.Verdict);
+        if (then == "cancel")
+        {
+            Sender.Enter(node => Assert.Null(node.Jobs.Cancel(client.Id, Sender.Now)));
+        }
+        else if (then == "worker")
+        {
+            AddHandler(_cluster.Machines[1], Worker);
+        }
+
+        Assert.Equal(verdict, Finish(client).Outcome.Verdict);
+    }
+
+    [Theory]
+    [InlineData(null, OutcomeVerdict.Success)]
+    [InlineData(SimRun.ExitFailure, OutcomeVerdict.JobWithoutResult)]
+    internal void A_run_that_outlasts_its_cancel_decides(string? failure, OutcomeVerdict verdict)
+    {
+        _program = run => (run.Duration, run.Failure) = (TimeSpan.FromSeconds(10), failure);
+        Form([Worker]);
+        Client client = Send();
+        _cluster.Run(2);
+
+        Sender.Enter(node => Assert.Null(node.Jobs.Cancel(client.Id, Sender.Now)));
+
+        Assert.Equal(verdict, Finish(client).Outcome.Verdict);
     }
 
     [Fact]
@@ -308,6 +337,13 @@ public sealed class AwaitedJobTests
 
         _cluster.Form(_cluster.Machines.Count);
         _cluster.Run(90);
+    }
+
+    private void AddHandler(Machine machine, string handler)
+    {
+        machine.Handlers.Add(handler);
+        machine.Agent!.Reload();
+        _cluster.Run(5);
     }
 
     private Client Send(double limitSeconds = 60)

@@ -22,8 +22,8 @@ public sealed class LeavingJobTests
 
     [Theory]
     [InlineData(nameof(AfterLeave.Succeeds), 10, 1, false)]
-    [InlineData(nameof(AfterLeave.PowersOff), 10, 1, false)]
-    [InlineData(nameof(AfterLeave.GoesOn), 10, 1, false)]
+    [InlineData(nameof(AfterLeave.PowersOff), 10, 1, true)]
+    [InlineData(nameof(AfterLeave.GoesOn), 10, 1, true)]
     [InlineData(nameof(AfterLeave.Fails), 0, 1, true)]
     [InlineData(nameof(AfterLeave.Fails), 10, 2, true)]
     [InlineData(nameof(AfterLeave.ExitsWithoutAnswer), 0, 2, true)]
@@ -117,7 +117,7 @@ public sealed class LeavingJobTests
         _script.Run(20);
 
         Assert.Single(caller.Turns);
-        Assert.Null(StateOf(caller));
+        Assert.Equal(JobPhase.Failed, StateOf(caller)?.Phase);
         AssertEachRanOnce(jobs.Except([caller]));
     }
 

@@ -72,6 +72,12 @@ internal sealed class KeyedClients(SimCluster cluster, JobRecorder record)
 
         void NoteAnswer(EventReceipt receipt, EventRejection? rejection)
         {
+            if (rejection?.Kind == EventRejectionKind.FailedJob)
+            {
+                agent.Host.Require(SimKey.ExamineFailure(job, receipt.Id));
+                return;
+            }
+
             if (rejection is not null)
             {
                 record.NoteRefused(job, rejection);

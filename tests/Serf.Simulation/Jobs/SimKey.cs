@@ -48,6 +48,17 @@ internal sealed class SimKey(ByteString text, ByteString wireName, byte[] payloa
         return null;
     }
 
+    /// <summary>A repeat is refused, because the job with this ID is said to have failed.</summary>
+    public static string? ExamineFailure(SimJob job, EventId id)
+    {
+        if (!job.Ids.Contains(id))
+        {
+            return $"{job} is refused for the failure of {id}";
+        }
+
+        return job.Grants.Count == 0 ? $"{job} is refused as failed, and no worker has had it" : null;
+    }
+
     /// <summary>A node delivers the job's event. This also finds a second one whose answer no client has seen.</summary>
     public string? NoteEvent(SimJob job, UserEvent userEvent)
     {

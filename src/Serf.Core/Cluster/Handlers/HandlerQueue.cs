@@ -113,9 +113,6 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// </summary>
     public Queue<HandlerInvocation> Prefetched { get; } = [];
 
-    /// <summary>One of its filters has <c>prefetch</c>, or had it before a reload.</summary>
-    public bool HasHadPrefetch { get; set; }
-
     /// <summary>The last run of a user event has failed, and not for the event itself.</summary>
     public bool IsFailing { get; set; }
 

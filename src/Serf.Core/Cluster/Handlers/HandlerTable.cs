@@ -88,7 +88,6 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
                 queue.Options[handler.Filter] =
                     handler.Options.Or(queue.Options.GetValueOrDefault(handler.Filter));
                 queue.IsOnce |= handler.IsOnce;
-                queue.HasHadPrefetch |= handler.Options.Prefetch is not null;
             }
         }
 

@@ -115,9 +115,6 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
     public bool IsCutOff => Failure is { } failure && !failure.StartsWith("error", StringComparison.Ordinal)
         && FailureText.StatusOf(failure) is null or > 128;
 
-    /// <summary>The signal of a shutdown has ended the run, or the program that its shell has started.</summary>
-    public bool IsTerminated => IsInterrupted || HasExitedWith(128 + 15);
-
     /// <summary>The program has got the event, and has then exited with this code.</summary>
     public bool HasExitedWith(int code) => IsAttempt && FailureText.StatusOf(Failure ?? "") == code;
 }

@@ -33,6 +33,9 @@ internal readonly record struct JobCompletion(EventId Id, JobOutcome Outcome, ui
     /// <summary>Nothing brings the job back. A failed job can still be retried.</summary>
     public bool IsFinal => Outcome is JobOutcome.Ok or JobOutcome.Skipped or JobOutcome.Expired;
 
+    /// <summary>The job was cancelled or has expired. A completion without a node stands for a tombstone.</summary>
+    public bool IsDrop => Node != 0 && Outcome is JobOutcome.Skipped or JobOutcome.Expired;
+
     /// <summary>The word for the outcome in the history and over HTTP.</summary>
     public string OutcomeText => Outcome switch
     {

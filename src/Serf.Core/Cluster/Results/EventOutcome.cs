@@ -54,7 +54,10 @@ internal sealed class EventOutcome(Expectation expectation)
     private readonly HashSet<string> _optional = [];
     private readonly HashSet<string> _ephemeral = [];
     private bool _isJob;
-    private bool _hasOtherHandlers;
+
+    // Only the run of the job counts. A list of results, or a retry of other handlers, is about all handlers.
+    private bool _isForJob;
+    private bool _hasJobSucceeded;
 
     public Expectation Expectation => expectation;
 
@@ -107,34 +110,27 @@ internal sealed class EventOutcome(Expectation expectation)
             _isJob = true;
         }
 
-        if (!report.IsJob && report.State is RunState.Waiting or RunState.Ended or RunState.Merged or RunState.NotRun)
-        {
-            _hasOtherHandlers = true;
-        }
+        _isForJob |= report.IsForJob;
+        _hasJobSucceeded |= report.HasJobSucceeded;
     }
 
     /// <summary>Lets the end of a job stand in for its worker's report. It comes after all reports.</summary>
     public void Add(JobFate fate)
     {
-        // The end of the job says nothing about other handlers, which any missing node may have too.
-        if (_hasOtherHandlers)
-        {
-            return;
-        }
+        _isForJob = true;
 
         // A worker's own word has the output, and a cancelled job may still be running.
-        if (_reports.Values.Any(static report => report.State is RunState.Ended or RunState.Taken))
+        if (_reports.Values.Any(static report => report.DecidesJob || report.State == RunState.Taken))
         {
             return;
         }
 
         Fate = fate;
-        _isJob = true;
 
         // A job needs no particular node.
         foreach (string node in _reports.Keys.ToList())
         {
-            if (!_reports[node].IsFinal)
+            if (_reports[node] is { IsFinal: false, State: not RunState.Waiting })
             {
                 _reports[node] = new EventReport(RunState.Elsewhere, []) { IsJob = true };
             }
@@ -161,6 +157,11 @@ internal sealed class EventOutcome(Expectation expectation)
     public NodeOutcome Of(string node)
     {
         EventReport report = _reports[node];
+        if (_isForJob)
+        {
+            return OutcomeOfJob(report);
+        }
+
         bool isExcused = report.State switch
         {
             RunState.Down or RunState.Unknown => MayBeAway(node),
@@ -187,13 +188,16 @@ internal sealed class EventOutcome(Expectation expectation)
         int successCount = 0;
         foreach ((string node, EventReport report) in _reports)
         {
-            if (report.State is RunState.Ended or RunState.Waiting or RunState.Taken or RunState.Silent)
-            {
-                Invariant.Holds(Of(node) != NodeOutcome.Excused, "a node that has run, or may have, counts");
-            }
-
-            if (report is { State: RunState.Ended, IsOutOfOrder: false }
-                && report.LastResults.TrueForAll(static result => result.IsSuccess))
+            bool mayHaveRun = _isForJob
+                ? !_hasJobSucceeded && (report.DecidesJob || report.State == RunState.Taken)
+                : report.State is RunState.Ended or RunState.Waiting or RunState.Taken or RunState.Silent;
+            Invariant.Holds(
+                !mayHaveRun || Of(node) != NodeOutcome.Excused, "a node that has run, or may have, counts");
+            bool hasSucceeded = _isForJob
+                ? report.HasJobSucceeded
+                : report is { State: RunState.Ended, IsOutOfOrder: false }
+                    && report.LastResults.TrueForAll(static result => result.IsSuccess);
+            if (hasSucceeded)
             {
                 successCount++;
             }
@@ -212,6 +216,28 @@ internal sealed class EventOutcome(Expectation expectation)
         }
     }
 
+    // The node's other handlers have no say, and a node that is down or has forgotten the job has none either.
+    private NodeOutcome OutcomeOfJob(EventReport report)
+    {
+        if (report.HasJobSucceeded)
+        {
+            return NodeOutcome.Succeeded;
+        }
+
+        // After a crash or a partition, a job may have runs on several nodes. One success ends it.
+        if (_hasJobSucceeded)
+        {
+            return NodeOutcome.Excused;
+        }
+
+        if (report.DecidesJob)
+        {
+            return NodeOutcome.Failed;
+        }
+
+        return report.State == RunState.Taken ? NodeOutcome.Unfinished : NodeOutcome.Excused;
+    }
+
     private bool MayBeAway(string node)
     {
         if (_optional.Contains(node))
@@ -228,27 +254,21 @@ internal sealed class EventOutcome(Expectation expectation)
         return expectation.IsOfLiving || _ephemeral.Contains(node);
     }
 
-    // The success of other handlers says nothing about the job. If no report is marked as that of the job, any may be.
+    // The success of other handlers says nothing about the job.
     private OutcomeVerdict? JobVerdict(List<EventReport> living)
     {
-        if (!_isJob)
+        if (!(_isJob || _isForJob) || _reports.Values.Any(static report => report.DecidesJob))
         {
             return null;
         }
 
-        bool isMarked = living.Exists(static report => report.IsJob);
-        bool MayBeOfJob(EventReport report) => report.IsJob || report.HasRunJob || !isMarked;
-        if (living.Exists(report => report.State == RunState.Ended && MayBeOfJob(report)))
-        {
-            return null;
-        }
-
-        if (living.Exists(static report => report.Outcome == NodeOutcome.Unfinished))
+        if (Count(NodeOutcome.Unfinished) > 0)
         {
             return OutcomeVerdict.TooFew;
         }
 
-        if (living.Exists(static report => report.State == RunState.Queued))
+        // The requester would have told the fate of a job that is no longer open.
+        if ((_isForJob && Fate is null) || living.Exists(static report => report.State == RunState.Queued))
         {
             return OutcomeVerdict.JobQueued;
         }

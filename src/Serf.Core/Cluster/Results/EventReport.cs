@@ -75,6 +75,18 @@ internal sealed record EventReport(
     /// <summary>The node has other handlers too, and has run the event as a job.</summary>
     public bool HasRunJob { get; init; }
 
+    /// <summary>
+    /// The requester's table says that the event is a job, so only the run of that counts. Other nodes do not receive
+    /// this field.
+    /// </summary>
+    public bool IsForJob { get; init; }
+
+    /// <summary>The results end with the runs that decide the job.</summary>
+    public bool DecidesJob => HasRunJob || (IsJob && State == RunState.Ended);
+
+    /// <summary>The last run of the job has succeeded, whatever the node's other handlers have done.</summary>
+    public bool HasJobSucceeded => DecidesJob && Results is [] or [.., { IsSuccess: true }];
+
     /// <summary>Nothing more will happen by itself.</summary>
     public bool IsFinal =>
         State is RunState.NoHandler or RunState.Merged or RunState.Ended or RunState.NotRun

@@ -96,8 +96,8 @@ internal sealed partial class HandlerResultStore
             HasRunJob = own.HasRunJob,
             Results =
             [
-                .. own.Results.Where(result => IsOfJob(result, handling)),
                 .. newer.Results.Where(result => !IsOfJob(result, handling)),
+                .. own.Results.Where(result => IsOfJob(result, handling)),
             ],
         };
 
@@ -214,6 +214,11 @@ internal sealed partial class HandlerResultStore
             OutOfOrderWith = disorder,
             AllowsAnyOrder = disorder is not null && !entry.Event.Coalesce,
         };
+        if (jobRuns is null && _jobs.FindHeld(id) is not null)
+        {
+            return report with { State = RunState.Taken };
+        }
+
         if (state != RunState.Merged || handling.JobCount == 0)
         {
             return report;
@@ -264,7 +269,7 @@ internal sealed partial class HandlerResultStore
 
     private RunState StateOfJob(EventRuns entry, bool isOpen, bool hasRun)
     {
-        if (_jobs.Find(entry.Event.Id)?.IsHeldHere == true || entry.RepeatCount > 0)
+        if (_jobs.FindHeld(entry.Event.Id) is not null || entry.RepeatCount > 0)
         {
             return RunState.Taken;
         }

@@ -12,7 +12,6 @@ internal sealed class JobReports(SerfNode node, IHostClock clock)
     private IJobQueues Jobs => node.Jobs;
 
     /// <summary>What every member knows of the last run of a job. It lacks the command and the output.</summary>
-    /// <remarks>A success proves nothing, because a leaving job without a result also counts as done.</remarks>
     /// <returns>Null unless the job has failed on this worker.</returns>
     public static HandlerResult? FailureInQueue(IJobQueues jobs, EventId id, ByteString worker)
     {
@@ -27,6 +26,9 @@ internal sealed class JobReports(SerfNode node, IHostClock clock)
 
     /// <returns>Null unless the event is an open or failed job.</returns>
     public JobInfo? Find(EventId id) => Jobs.Find(id) is { } job && Jobs.IsQueue(job.Event.Name) ? job : null;
+
+    /// <inheritdoc cref="WorkQueueCoordinator.FindHeld"/>
+    public UserEvent? FindHeld(EventId id) => node.FindHeldJob(id);
 
     /// <inheritdoc cref="IJobQueues.MayBeOpen"/>
     public bool MayBeOpen(EventId id) => Jobs.MayBeOpen(id);

@@ -17,6 +17,9 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     // A success that is older than this at the end is verified.
     private static readonly TimeSpan _successLifetime = TimeSpan.FromMilliseconds(100);
 
+    // After a worker has reported the last run of a job.
+    private static readonly TimeSpan _otherHandlersTimeout = TimeSpan.FromSeconds(1);
+
     private readonly List<(ByteString Name, Instant At)> _successes = [];
     private readonly Dictionary<ByteString, EventReport?> _reports = new(ByteString.Comparer);
 
@@ -89,8 +92,14 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     /// <summary>Until then, events may arrive from a node that was out of reach.</summary>
     public Instant SettlesAt { get; set; }
 
-    /// <summary>Some node has reported the event as a job.</summary>
+    /// <summary>Some node has reported the event as a job, or it <see cref="IsForJob"/>.</summary>
     public bool IsJob { get; private set; }
+
+    /// <inheritdoc cref="EventReport.IsForJob"/>
+    public bool IsForJob { get; private set; }
+
+    /// <summary>A worker has reported the last run of the job.</summary>
+    public bool IsJobDecided { get; private set; }
 
     /// <summary>This node itself has been asked.</summary>
     public bool IsBegun { get; private set; }
@@ -177,6 +186,13 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     /// <summary>The first round goes to the selected nodes, and not to this one.</summary>
     public void SkipOwnReport() => (IsBegun, HasOwnReport) = (true, true);
 
+    /// <summary>Only the run of the job counts from now on.</summary>
+    public void FollowJob() => (IsJob, IsForJob) = (true, true);
+
+    /// <summary>Passes a report on to the client.</summary>
+    public void Tell(ByteString name, EventReport report) =>
+        Sink.Reported(name, IsForJob ? report with { IsForJob = true } : report);
+
     /// <summary>Begins a new round at once.</summary>
     public void AskAnew(Instant now)
     {
@@ -250,6 +266,15 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
         if (report.IsJob)
         {
             IsJob = true;
+        }
+
+        // The client learns how other handlers have ended, unless they keep it waiting. A failure from before the wait
+        // may have been retried.
+        bool decidesJob = report.HasJobSucceeded || (report.DecidesJob && !HasFailedBefore);
+        if (IsForJob && decidesJob && !IsJobDecided)
+        {
+            IsJobDecided = true;
+            End = Instant.Min(End, now + _otherHandlersTimeout);
         }
 
         // On a loaded cluster, the confirmations of a stop take long. Its limits count from the latest one.

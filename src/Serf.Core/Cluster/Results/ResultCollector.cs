@@ -127,6 +127,7 @@ internal sealed class ResultCollector(
             pending.SkipOwnReport();
         }
 
+        RecognizeJob(pending);
         follower?.Begin(pending);
         Selection.Apply(pending, now);
         _watches.Add(pending);
@@ -198,6 +199,7 @@ internal sealed class ResultCollector(
 
         if (_watches.Find(pending => pending.Token == token) is { } pending && members.Find(from) is { } member)
         {
+            RecognizeJob(pending);
             pending.Awaited.Remove(member.Name);
             member.KeepsEvents = report.KeepsEvents;
             AwaitDelayedEvents(pending, member, now);
@@ -394,7 +396,7 @@ internal sealed class ResultCollector(
 
         if (report is not null && pending.AddReport(member.Name, report, report.IsFinal, now))
         {
-            pending.Sink.Reported(member.Name, report);
+            pending.Tell(member.Name, report);
         }
 
         return true;
@@ -522,7 +524,7 @@ internal sealed class ResultCollector(
         bool isNew = pending.AddReport(name, report, isFinal, now);
         if (isNew)
         {
-            pending.Sink.Reported(name, report);
+            pending.Tell(name, report);
         }
 
         if (isNew || wasUnverified || now >= pending.UnknownUntil)
@@ -540,6 +542,24 @@ internal sealed class ResultCollector(
         {
             pending.SettlesAt = now + _settleTime + (RoundTripsPerExchange * roundTrip);
             peers.Exchange(member.Address, now, static (_, _) => { });
+        }
+    }
+
+    // The reports cannot be relied on for that: a node with other handlers, or without the event, names no job.
+    private void RecognizeJob(PendingResults pending)
+    {
+        if (pending.IsForJob || !pending.Only.IsEmpty)
+        {
+            return;
+        }
+
+        // Once the job has ended, a list of results is about all handlers, and a retry about the other ones.
+        bool hasEnded = pending is { Follows: true, Retry.Number: 0 }
+            && workQueue.Administration.FindEnd(pending.Id) is not null;
+        bool hasFailed = pending.Follows && workQueue.Tracker.HasFailed(pending.Id);
+        if (hasEnded || hasFailed || workQueue.IsOpen(pending.Id))
+        {
+            pending.FollowJob();
         }
     }
 
@@ -574,6 +594,12 @@ internal sealed class ResultCollector(
         }
 
         if (MayRespond(pending, now))
+        {
+            return;
+        }
+
+        // All nodes may have finished their other handlers, while the job waits for a worker.
+        if (pending is { IsForJob: true, IsJobDecided: false } && AwaitsJob(pending))
         {
             return;
         }
@@ -628,7 +654,7 @@ internal sealed class ResultCollector(
 
         foreach (ByteString name in pending.Open().FindAll(name => !Selection.HasVanished(pending, name, now)))
         {
-            pending.Sink.Reported(name, ReportOfUnfinished(pending, name, now));
+            pending.Tell(name, ReportOfUnfinished(pending, name, now));
         }
 
         if (FateOf(pending) is { } fate)

@@ -58,9 +58,19 @@ internal sealed class CompletionIndex(long countMax)
     public static (ulong Time, ulong HashBits) PartsOf(ulong block, ulong key) =>
         ((block * BlockChecksums.BlockSize) + (key >> (64 - TimeBits)), key & (ulong.MaxValue >> TimeBits));
 
-    public bool Contains(EventId id) =>
-        _blocks.TryGetValue(BlockChecksums.BlockOf(id.Time), out List<ulong>? keys)
-        && keys.BinarySearch(KeyOf(id)) >= 0;
+    /// <summary>
+    /// The ID whose tombstone says that this job has freed its key (<c>docs/protocol/queue.md#freed-keys</c>). As a
+    /// tombstone, that lasts as long as the job's own, and release 1.24 stores it and passes it on.
+    /// </summary>
+    public static EventId FreeMarkOf(EventId id) => id with { Hash = unchecked(id.Hash + (1UL << TimeBits)) };
+
+    public bool Contains(EventId id) => Contains(BlockChecksums.BlockOf(id.Time), KeyOf(id));
+
+    /// <summary>Whether the tombstone is that of a <see cref="FreeMarkOf"/>.</summary>
+    public bool IsFreeMark(ulong block, ulong key) => Contains(block, unchecked(key - 1));
+
+    /// <summary>Whether a recent job was cancelled or has expired. A run may have succeeded all the same.</summary>
+    public bool WasDropped(EventId id) => Array.Exists(CompletionsOf(id), static one => one.IsDrop);
 
     public ulong[] KeysOf(ulong block) => _blocks.TryGetValue(block, out List<ulong>? keys) ? [.. keys] : [];
 
@@ -237,6 +247,9 @@ internal sealed class CompletionIndex(long countMax)
     }
 
     private static ulong Mix(ulong key) => new EventId(1, key).Mixed;
+
+    private bool Contains(ulong block, ulong key) =>
+        _blocks.TryGetValue(block, out List<ulong>? keys) && keys.BinarySearch(key) >= 0;
 
     private void Trim()
     {

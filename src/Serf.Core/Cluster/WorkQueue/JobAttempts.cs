@@ -131,6 +131,24 @@ internal sealed class JobAttempts(NodeContext node, QueuePeers peers, JobTable t
         ReportIfFailed(job);
     }
 
+    /// <summary>Fails a job for good whose node has gone without a result.</summary>
+    public void GiveUp(Job job, string reason, Instant now)
+    {
+        // The state keeps its time, so all members make the same one, and the history shows one run.
+        JobState last = job.State;
+        updater.Publish(
+            job,
+            last with
+            {
+                Phase = JobPhase.Failed,
+                RunCount = Increment(last.RunCount),
+                FailureCount = JobState.LastAttemptFailureCount,
+                Reason = ByteString.FromText(reason),
+            },
+            now);
+        ReportIfFailed(job);
+    }
+
     /// <inheritdoc cref="IWorkQueue.Release"/>
     public void Release(Job job, Instant now, string? startFailure = null)
     {

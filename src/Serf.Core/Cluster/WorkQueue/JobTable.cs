@@ -200,12 +200,29 @@ internal sealed partial class JobTable(long room)
             Completions.MarkWitnessed(completion.Id);
         }
 
+        if (job is not null && completion.IsDrop && KeyMark.IsIn(job.Packed.WireName))
+        {
+            FreeKey(job.Id);
+        }
+
         if (job is not null)
         {
             Unlink(job);
         }
 
         return job;
+    }
+
+    /// <summary>Records that an ended job no longer holds its key.</summary>
+    public void FreeKey(EventId id)
+    {
+        EventId mark = CompletionIndex.FreeMarkOf(id);
+        if (Completions.Contains(id) && Completions.Add(mark))
+        {
+            Journal?.Write(BlockChecksums.BlockOf(mark.Time), [CompletionIndex.KeyOf(mark)]);
+        }
+
+        _keys?.AddFreed(id);
     }
 
     /// <summary>A failure has come before its job. No state has it, and the job must not run when it comes.</summary>
@@ -235,6 +252,12 @@ internal sealed partial class JobTable(long room)
             Completions.Remove(stored);
             Completions.Add(sent);
             _keys?.RetimeEnded(stored, time);
+        }
+
+        if (Completions.Contains(CompletionIndex.FreeMarkOf(stored)))
+        {
+            Completions.Remove(CompletionIndex.FreeMarkOf(stored));
+            FreeKey(sent);
         }
 
         if (Find(stored) is { } job)

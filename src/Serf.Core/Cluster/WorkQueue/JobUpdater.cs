@@ -226,7 +226,7 @@ internal sealed class JobUpdater(
 
     private static bool IsSuccessOfFirstTurn(JobCompletion completion, JobState last)
     {
-        // A job that has called serf leave also counts as done without a result.
+        // With release 1.24, a job that has called serf leave counts as done even without a result.
         if (completion.Outcome != JobOutcome.Ok || last.IsLeaving)
         {
             return false;

@@ -1,4 +1,3 @@
-using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Primitives;
@@ -17,18 +16,24 @@ internal sealed class KeyIndex
     /// </summary>
     public const int EndedCountMax = 128_000;
 
-    // Two agents can send the same job before they hear of each other. The earliest is the answer on all nodes.
-    private readonly Dictionary<ulong, Job> _open = [];
-    private readonly Dictionary<ulong, (ulong First, ulong Last)> _ended = [];
+    private readonly CompletionIndex _completions;
+
+    // A hash has several jobs if its key was freed, or if two agents have sent it before they heard of each other.
+    private readonly MultiMap<Job> _open = new();
+    private readonly MultiMap<ulong> _endedTimes = new();
     private readonly PriorityQueue<ulong, ulong> _endedByTime = new();
+
+    // The ended jobs that have freed their keys. The index may remember them for longer than the table.
+    private readonly HashSet<(ulong HashBits, ulong Time)> _freed = [];
 
     // The hash of an ID covers the delay, and the digest does not. A tombstone has no digest, so of the ended jobs,
     // only those are here that this index has seen open.
-    private readonly Dictionary<ulong, ulong> _delayedHashes = [];
-    private readonly Queue<ulong> _closedDigests = new();
+    private readonly MultiMap<ulong> _delayedHashes = new();
+    private readonly Queue<(ulong Digest, ulong Hash)> _closedDelayed = new();
 
     public KeyIndex(IEnumerable<Job> jobs, CompletionIndex completions)
     {
+        _completions = completions;
         foreach (Job job in jobs)
         {
             AddOpen(job);
@@ -46,14 +51,48 @@ internal sealed class KeyIndex
     }
 
     /// <param name="wireName">With its <see cref="KeyMark"/>.</param>
-    /// <returns>The ID of the first such job, or of a delayed one with its mark; null if there is none.</returns>
-    public EventId? Find(ByteString wireName, byte[]? payload)
+    /// <param name="undelayed">The same for the job without its delay; empty if it has none.</param>
+    /// <returns>
+    /// The job that holds the key: of several the earliest, which is the same on all nodes. Without one, the last job
+    /// that has freed it, or null.
+    /// </returns>
+    public EventId? Find(ByteString wireName, byte[]? payload, ByteString undelayed = default)
     {
         ulong digest = KeyMark.DigestIn(wireName.Span);
-        EventId? equal = Find(EventId.Of(0, wireName.Span, payload).Hash, digest);
-        EventId? delayed = FindDelayed(digest);
-        return equal is null || delayed?.Time < equal.Value.Time ? delayed : equal;
+        List<EventId> jobs = [];
+        Collect(EventId.Of(0, wireName.Span, payload).Hash, digest, jobs);
+        if (!undelayed.IsEmpty)
+        {
+            Collect(EventId.Of(0, undelayed.Span, payload).Hash, digest, jobs);
+        }
+
+        foreach (ulong hash in _delayedHashes.ValuesOf(digest))
+        {
+            Collect(hash, digest, jobs);
+        }
+
+        if (jobs.Count == 0)
+        {
+            return null;
+        }
+
+        jobs.Sort(EventId.Compare);
+        int holder = jobs.FindIndex(id => !HasFreedKey(id));
+        EventId found = holder >= 0 ? jobs[holder] : jobs[^1];
+
+        // Otherwise a reminder that is moved again and again would make each search longer.
+        foreach (EventId superseded in jobs.FindAll(id => id != found && HasFreedKey(id)))
+        {
+            Forget(CompletionIndex.HashBitsOf(superseded), superseded.Time);
+            ForgetDelayed(digest, superseded.Hash, unless: found.Hash);
+        }
+
+        return found;
     }
+
+    /// <summary>Whether the job was cancelled or has expired.</summary>
+    public bool HasFreedKey(EventId id) =>
+        _freed.Contains((CompletionIndex.HashBitsOf(id), id.Time)) || _completions.WasDropped(id);
 
     public void AddOpen(Job job)
     {
@@ -62,38 +101,25 @@ internal sealed class KeyIndex
             return;
         }
 
-        if (!_open.TryGetValue(job.Id.Hash, out Job? known) || job.Id.Time < known.Id.Time)
-        {
-            _open[job.Id.Hash] = job;
-        }
-
+        _open.Add(job.Id.Hash, job);
         if (job.HasDelay)
         {
-            ulong digest = KeyMark.DigestIn(job.Packed.WireName);
-            if (FindDelayed(digest) is not { } first || EventId.Compare(job.Id, first) < 0)
-            {
-                _delayedHashes[digest] = job.Id.Hash;
-            }
+            _delayedHashes.Add(KeyMark.DigestIn(job.Packed.WireName), job.Id.Hash);
         }
     }
 
     public void RemoveOpen(Job job)
     {
-        if (_open.GetValueOrDefault(job.Id.Hash) != job)
+        if (!_open.Remove(job.Id.Hash, job) || !job.HasDelay)
         {
             return;
         }
 
-        _open.Remove(job.Id.Hash);
-        _open.TrimIfSparse();
-        if (job.HasDelay)
+        _closedDelayed.Enqueue((KeyMark.DigestIn(job.Packed.WireName), job.Id.Hash));
+        if (_closedDelayed.Count > EndedCountMax)
         {
-            _closedDigests.Enqueue(KeyMark.DigestIn(job.Packed.WireName));
-        }
-
-        if (_closedDigests.Count > EndedCountMax)
-        {
-            ForgetDelayed(_closedDigests.Dequeue());
+            (ulong digest, ulong hash) = _closedDelayed.Dequeue();
+            ForgetDelayed(digest, hash, unless: null);
         }
     }
 
@@ -106,63 +132,64 @@ internal sealed class KeyIndex
         }
     }
 
+    /// <param name="tombstones">In ascending order, so that the mark of a freed key follows its job.</param>
     public void AddEnded(ulong block, ulong[] tombstones)
     {
         foreach (ulong tombstone in tombstones)
         {
             (ulong time, ulong hashBits) = CompletionIndex.PartsOf(block, tombstone);
-            AddEnded(hashBits, time);
+            if (_completions.IsFreeMark(block, tombstone))
+            {
+                AddFreed(hashBits - 1, time);
+            }
+            else
+            {
+                AddEnded(hashBits, time);
+            }
         }
     }
+
+    public void AddFreed(EventId id) => AddFreed(CompletionIndex.HashBitsOf(id), id.Time);
 
     /// <summary>An ended job has another Lamport time now.</summary>
     public void RetimeEnded(EventId stored, ulong time)
     {
         ulong hashBits = CompletionIndex.HashBitsOf(stored);
-        if (_ended.TryGetValue(hashBits, out (ulong First, ulong Last) known) && known.First == stored.Time)
+        if (_endedTimes.Contains(hashBits, stored.Time))
         {
-            _ended.Remove(hashBits);
+            Forget(hashBits, stored.Time);
             AddEnded(hashBits, time);
         }
     }
 
-    private EventId? Find(ulong hash, ulong digest)
+    private void Collect(ulong hash, ulong digest, List<EventId> jobs)
     {
-        EventId wanted = new(0, hash);
-        ulong? time = null;
-        if (_ended.TryGetValue(CompletionIndex.HashBitsOf(wanted), out (ulong First, ulong Last) ended))
+        foreach (ulong time in _endedTimes.ValuesOf(CompletionIndex.HashBitsOf(new EventId(0, hash))))
         {
-            time = ended.First;
+            jobs.Add(new EventId(time, hash));
         }
 
-        if (_open.TryGetValue(hash, out Job? job) && KeyMark.DigestIn(job.Packed.WireName) == digest)
+        foreach (Job job in _open.ValuesOf(hash))
         {
-            time = Math.Min(time ?? ulong.MaxValue, job.Id.Time);
+            if (KeyMark.DigestIn(job.Packed.WireName) == digest)
+            {
+                jobs.Add(job.Id);
+            }
         }
-
-        return time is null ? null : wanted with { Time = time.Value };
     }
 
-    private EventId? FindDelayed(ulong digest) =>
-        _delayedHashes.TryGetValue(digest, out ulong hash) ? Find(hash, digest) : null;
-
-    // A job that has got another Lamport time is open again.
-    private void ForgetDelayed(ulong digest)
+    // A later job may have the same hash, and one that has got another Lamport time is open again.
+    private void ForgetDelayed(ulong digest, ulong hash, ulong? unless)
     {
-        if (_delayedHashes.TryGetValue(digest, out ulong hash) && !_open.ContainsKey(hash))
+        if (hash != unless && _open.ValuesOf(hash).Length == 0)
         {
-            _delayedHashes.Remove(digest);
+            _delayedHashes.Remove(digest, hash);
         }
     }
 
     private void AddEnded(ulong hashBits, ulong time)
     {
-        if (!_ended.TryGetValue(hashBits, out (ulong First, ulong Last) known))
-        {
-            known = (time, time);
-        }
-
-        _ended[hashBits] = (Math.Min(known.First, time), Math.Max(known.Last, time));
+        _endedTimes.Add(hashBits, time);
         _endedByTime.Enqueue(hashBits, time);
         if (_endedByTime.Count > EndedCountMax && _endedByTime.TryDequeue(out ulong oldest, out ulong oldestTime))
         {
@@ -170,12 +197,17 @@ internal sealed class KeyIndex
         }
     }
 
-    // A later job with the same hash must still be found.
+    private void AddFreed(ulong hashBits, ulong time)
+    {
+        if (_endedTimes.Contains(hashBits, time))
+        {
+            _freed.Add((hashBits, time));
+        }
+    }
+
     private void Forget(ulong hashBits, ulong time)
     {
-        if (_ended.TryGetValue(hashBits, out (ulong First, ulong Last) known) && known.Last == time)
-        {
-            _ended.Remove(hashBits);
-        }
+        _endedTimes.Remove(hashBits, time);
+        _freed.Remove((hashBits, time));
     }
 }

@@ -1,22 +1,25 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Events;
-using Serf.Cluster.History;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
 namespace Serf.Cluster.WorkQueue;
 
-/// <summary>Sends a job with a key, unless this node knows it already (<c>docs/protocol/queue.md#keys</c>).</summary>
+/// <summary>Asks the workers of a queue about a job that has ended. The answer is true if none still runs it.</summary>
+internal delegate void RunSurvey(EventId id, ByteString queue, Action<bool, Instant> onAnswered, Instant now);
+
+/// <summary>Sends a job with a key, unless a known job holds the key (<c>docs/protocol/queue.md#keys</c>).</summary>
 /// <param name="writer">Null without an event store.</param>
-/// <param name="awaitsJobs">The table is about to get jobs that were sent before this node's start.</param>
+/// <param name="lacksJobs">The table may lack jobs that the cluster or this node's store has.</param>
 internal sealed class KeyedSender(
-    NodeContext node, JobTable table, JobMarker marker, UserEventProcessor events, StoreWriter? writer,
-    Func<bool> awaitsJobs)
+    NodeContext node, UserEventState eventState, JobTable table, WorkerRegistry registry, JobMarker marker,
+    UserEventProcessor events, StoreWriter? writer, Predicate<Instant> lacksJobs, RunSurvey survey)
     : NodePart(node)
 {
-    // Jobs are postponed only in the first moments of an agent.
+    // Most nodes have caught up by then. Otherwise the client repeats its request.
+    private static readonly TimeSpan _postponeTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan _postponeInterval = TimeSpan.FromMilliseconds(10);
 
     // The jobs on their way to the disk, which the table lacks, with the calls that have repeated them.
@@ -24,19 +27,13 @@ internal sealed class KeyedSender(
     private readonly Dictionary<ByteString, List<Action<EventReceipt, EventRejection?>>> _unwritten =
         new(ByteString.Comparer);
 
-    private List<Action<Instant>> _postponed = [];
+    private readonly Queue<Call> _postponed = new();
     private int _repeatCount;
     private bool _isClosed;
 
     /// <inheritdoc cref="SerfNode.Send"/>
     public void Send(EventOrder order, Action<EventReceipt, EventRejection?> onCompleted, Instant now)
     {
-        if (_isClosed)
-        {
-            onCompleted(default, new(EventRejectionKind.Overload, StoredDelivery.Stopping));
-            return;
-        }
-
         if (_postponed.Count + _repeatCount >= Limits.StoreWaitingCountMax)
         {
             onCompleted(
@@ -44,77 +41,39 @@ internal sealed class KeyedSender(
             return;
         }
 
-        // A later job must not overtake the postponed ones.
-        if (awaitsJobs() || _postponed.Count > 0)
-        {
-            _postponed.Add(at => Send(order, onCompleted, at));
-            DueAt = Instant.Min(DueAt, now + _postponeInterval);
-            return;
-        }
-
-        UserEvent unsent = new(0, order.WireName, null, coalesce: false);
-        if (ObstacleOf(unsent) is { } obstacle)
-        {
-            onCompleted(default, EventRejection.OfKey(obstacle));
-            return;
-        }
-
-        // The same nodes in another order must not make another job.
-        if (unsent.Target is { Nodes.Count: > 1 })
-        {
-            order = order with { WireName = WithSortedNodes(order.WireName) };
-        }
-
-        // A repeat needs no room, so it is answered before anything can refuse it.
-        ByteString keyed = KeyMark.AddTo(order.WireName.Span, order.Key.Span, order.Payload);
-        ByteString undelayed = unsent.IsDelayed
-            ? KeyMark.AddTo(KeyMark.WithoutDelay(order.WireName.Span), order.Key.Span, order.Payload)
-            : keyed;
-        EventId? known = table.Keys.Find(keyed, order.Payload);
-        if (known is null && unsent.IsDelayed)
-        {
-            known = table.Keys.Find(undelayed, order.Payload);
-        }
-
-        if (known is { } first)
-        {
-            ConfirmRepeat(first, onCompleted);
-            return;
-        }
-
-        if (_unwritten.TryGetValue(undelayed, out List<Action<EventReceipt, EventRejection?>>? repeats))
-        {
-            repeats.Add(onCompleted);
-            _repeatCount++;
-            return;
-        }
-
-        if (marker.ObstacleOfKey(unsent) is { } limit)
-        {
-            onCompleted(default, EventRejection.OfKey(limit));
-            return;
-        }
-
-        _unwritten.Add(undelayed, []);
-        events.SendKeyed(order, keyed, (id, rejection) => End(undelayed, id, rejection, onCompleted), now);
+        _postponed.Enqueue(new Call(order, onCompleted, now + _postponeTimeout));
+        Advance(now);
     }
 
     /// <summary>Refuses the postponed jobs and all later ones, so that no sender waits for a stopped agent.</summary>
     public void Close(Instant now)
     {
         _isClosed = true;
-        SendPostponed(now);
+        Advance(now);
     }
 
     public override void Advance(Instant now)
     {
-        if (awaitsJobs())
+        while (_postponed.TryPeek(out Call? call))
         {
-            DueAt = now + _postponeInterval;
-            return;
+            if (_isClosed || !lacksJobs(now))
+            {
+                Decide(_postponed.Dequeue(), now);
+            }
+            else if (call.Until <= now)
+            {
+                _postponed.Dequeue().Refuse(new(
+                    EventRejectionKind.Overload,
+                    "this node has not heard from its cluster yet: a key needs all earlier jobs. Send it again"));
+            }
+            else
+            {
+                DueAt = now + _postponeInterval;
+                return;
+            }
         }
 
-        SendPostponed(now);
+        DueAt = Instant.Never;
     }
 
     public override void Verify() =>
@@ -129,12 +88,105 @@ internal sealed class KeyedSender(
         return target.WithNodes(nodes).AddTo(EventTarget.NameIn(wireName));
     }
 
-    private void SendPostponed(Instant now)
+    private void Decide(Call call, Instant now)
     {
-        DueAt = Instant.Never;
-        List<Action<Instant>> calls = _postponed;
-        _postponed = [];
-        calls.ForEach(call => call(now));
+        EventOrder order = call.Order;
+        UserEvent unsent = new(0, order.WireName, null, coalesce: false);
+        if (RejectionOf(unsent) is { } rejection)
+        {
+            call.Refuse(rejection);
+            return;
+        }
+
+        // The same nodes in another order must not make another job.
+        if (unsent.Target is { Nodes.Count: > 1 })
+        {
+            order = order with { WireName = WithSortedNodes(order.WireName) };
+        }
+
+        // A repeat needs no room, so it is answered before anything can refuse it.
+        ByteString keyed = KeyMark.AddTo(order.WireName.Span, order.Key.Span, order.Payload);
+        ByteString undelayed = unsent.IsDelayed
+            ? KeyMark.AddTo(KeyMark.WithoutDelay(order.WireName.Span), order.Key.Span, order.Payload)
+            : keyed;
+        EventId? known = table.Keys.Find(keyed, order.Payload, unsent.IsDelayed ? undelayed : default);
+        if (known is { } holder && !table.Keys.HasFreedKey(holder))
+        {
+            ConfirmRepeat(holder, call.OnCompleted);
+            return;
+        }
+
+        if (_unwritten.TryGetValue(undelayed, out List<Action<EventReceipt, EventRejection?>>? repeats))
+        {
+            repeats.Add(call.OnCompleted);
+            _repeatCount++;
+            return;
+        }
+
+        if (marker.ObstacleOfKey(unsent) is { } limit)
+        {
+            call.Refuse(EventRejection.OfKey(limit));
+            return;
+        }
+
+        if (known is { } dropped && call.Surveyed != dropped)
+        {
+            TakeOverKey(call, dropped, unsent.Name, now);
+            return;
+        }
+
+        _unwritten.Add(undelayed, []);
+        events.SendKeyed(order, keyed, (id, error) => End(undelayed, id, error, call.OnCompleted), now);
+    }
+
+    // A cancel does not stop a run that has begun, and two jobs with one key must not run side by side.
+    private void TakeOverKey(Call call, EventId dropped, ByteString queue, Instant now)
+    {
+        survey(dropped, queue, OnAnswered, now);
+
+        void OnAnswered(bool isOver, Instant at)
+        {
+            if (!isOver)
+            {
+                call.Refuse(EventRejection.OfBusyKey($"job {dropped} was cancelled, but a worker may still run it"));
+                return;
+            }
+
+            // The new job may have the same hash, so only a later Lamport time gives it another ID.
+            eventState.Clock.Witness(dropped.Time);
+            table.FreeKey(dropped);
+            Decide(call with { Surveyed = dropped }, at);
+        }
+    }
+
+    private EventRejection? RejectionOf(UserEvent unsent)
+    {
+        if (_isClosed)
+        {
+            return new(EventRejectionKind.Overload, StoredDelivery.Stopping);
+        }
+
+        if (ObstacleOf(unsent) is { } obstacle)
+        {
+            return EventRejection.OfKey(obstacle);
+        }
+
+        JobQueue? queue = table.Find(unsent.Name);
+        if (queue is { IsUnhandled: false })
+        {
+            return null;
+        }
+
+        // No queue is created for a job that would then be refused.
+        if (marker.ObstacleOfKey(unsent) is { } limit)
+        {
+            return EventRejection.OfKey(limit);
+        }
+
+        EventRejection noQueue = EventRejection.OfKey(
+            $"only a job can have a key, and this node knows no queue {GoText.Quote(unsent.Name.ToString())}. "
+            + "Start a worker, or run 'serf queue -create'. To send a plain event, leave out the key");
+        return registry.IsHandled(unsent.Name, queue) ? noQueue : noQueue with { Kind = EventRejectionKind.NoQueue };
     }
 
     private string? ObstacleOf(UserEvent unsent)
@@ -152,10 +204,9 @@ internal sealed class KeyedSender(
                 + "unsigned";
         }
 
-        if (!JobClassifier.CanBeJob(unsent) || table.Find(unsent.Name) is not { IsUnhandled: false })
+        if (!JobClassifier.CanBeJob(unsent))
         {
-            return $"only a job can have a key, and this node knows no queue {GoText.Quote(unsent.Name.ToString())}. "
-                + "Start a worker, or run 'serf queue -create'";
+            return "only a job can have a key";
         }
 
         if (!JobMarker.IsWellFormed(unsent) || SenderMark.IsIn(unsent.WireName.Span))
@@ -176,37 +227,42 @@ internal sealed class KeyedSender(
             return _ =>
             {
                 _repeatCount--;
-                Node.Later(_ => onCompleted(unsynced is null ? RepeatOf(first) : new EventReceipt(first), unsynced));
+                Node.Later(_ => AnswerRepeat(first, unsynced, onCompleted));
             };
         });
     }
 
-    private EventReceipt RepeatOf(EventId first) => table.Find(first) is { } job
-        ? new(first, IsRepeat: true) { DueAt = job.HasDelay ? job.DueAt : 0 }
-        : new(first, IsRepeat: true) { Warning = WarningOfEnded(first) };
-
-    // The sender may expect a run, and none will come.
-    private string? WarningOfEnded(EventId first)
+    /// <param name="unwritten">Null, or why the first job is not on the disk.</param>
+    private void AnswerRepeat(
+        EventId first, EventRejection? unwritten, Action<EventReceipt, EventRejection?> onCompleted)
     {
-        JobCompletion[] completions = table.Completions.CompletionsOf(first);
-        if (!table.Completions.Contains(first) || Has(JobOutcome.Ok))
+        Job? job = table.Find(first);
+        if ((unwritten ?? RejectionOfRepeat(job)) is { } rejection)
         {
-            return null;
+            onCompleted(new EventReceipt(first), rejection);
+            return;
         }
 
-        if (Has(JobOutcome.Skipped))
+        onCompleted(new(first, IsRepeat: true) { DueAt = job is { HasDelay: true } ? job.DueAt : 0 }, null);
+    }
+
+    // The sender would expect a run, and none will come.
+    private EventRejection? RejectionOfRepeat(Job? job)
+    {
+        if (job is { State.Phase: JobPhase.Failed })
         {
-            return "the first job with this key was cancelled, so nothing will run. A new job needs another key";
+            return new(
+                EventRejectionKind.FailedJob,
+                $"job {job.Id} has this key, and has failed. To run it again, use 'serf queue -retry={job.Id}' or "
+                + $"POST /v1/jobs/{job.Id}/retry");
         }
 
-        if (Has(JobOutcome.Expired))
+        if (job is { State.Phase: JobPhase.Waiting } && job.ExpiresAt <= Node.WallTime)
         {
-            return "the first job with this key has expired, so nothing will run. A new job needs another key";
+            return EventRejection.OfBusyKey($"job {job.Id} is past its time limit, but has not ended");
         }
 
-        return "the first job with this key has ended, so nothing will run. This node does not know how it ended";
-
-        bool Has(JobOutcome outcome) => Array.Exists(completions, one => one.Outcome == outcome);
+        return null;
     }
 
     private void End(
@@ -215,6 +271,15 @@ internal sealed class KeyedSender(
         _unwritten.Remove(name, out List<Action<EventReceipt, EventRejection?>>? repeats);
         _repeatCount -= repeats!.Count;
         onCompleted(new EventReceipt(id), rejection);
-        repeats.ForEach(repeat => repeat(rejection is null ? RepeatOf(id) : new EventReceipt(id), rejection));
+        repeats.ForEach(repeat => AnswerRepeat(id, rejection, repeat));
+    }
+
+    /// <param name="Until">It is postponed no longer than this.</param>
+    private sealed record Call(EventOrder Order, Action<EventReceipt, EventRejection?> OnCompleted, Instant Until)
+    {
+        /// <summary>A job that has freed the key, and of which no run lasts.</summary>
+        public EventId? Surveyed { get; init; }
+
+        public void Refuse(EventRejection rejection) => OnCompleted(default, rejection);
     }
 }

@@ -53,6 +53,7 @@ internal static class RpcErrors
         ("too many queries are open", RpcErrorKind.Overload),
         ("too many calls wait for votes", RpcErrorKind.Overload),
         ("this node has not heard from its cluster yet", RpcErrorKind.Overload),
+        (EventRejection.BusyKeyPrefix, RpcErrorKind.Overload),
         (StoredDelivery.Stopping, RpcErrorKind.Overload),
         (RpcNames.NotJoined, RpcErrorKind.Overload),
         (RpcNames.UnsupportedCommand, RpcErrorKind.MissingFeature),

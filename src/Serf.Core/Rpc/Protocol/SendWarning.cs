@@ -7,6 +7,9 @@ internal static class SendWarning
 {
     public const string OnlyCopy = "the only copy is on this node, which reaches no other node with an event store";
 
+    /// <summary>The beginning of the warning that a job with a key has created its queue.</summary>
+    public const string NewQueue = "the job has created the queue ";
+
     private const string Separator = "; ";
 
     /// <param name="refusal">Why some nodes may not run the event; null if none is known.</param>
@@ -25,6 +28,6 @@ internal static class SendWarning
     public static string? WithoutOnlyCopy(string? warning) =>
         warning == OnlyCopy ? null : warning?.Replace(OnlyCopy + Separator, "", StringComparison.Ordinal);
 
-    private static string? Join(string? first, string? second) =>
+    public static string? Join(string? first, string? second) =>
         first is null || second is null ? first ?? second : first + Separator + second;
 }

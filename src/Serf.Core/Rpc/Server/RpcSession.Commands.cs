@@ -236,7 +236,7 @@ internal sealed partial class RpcSession
         ulong sequence = _header.Sequence;
         string? refusalBySome = request.IsChecked ? _agent.RefusalBySome(request) : null;
         HoldFiles(request.Target);
-        _agent.Publish(request, (receipt, rejection) =>
+        Queues.Publish(request, (receipt, rejection) =>
         {
             _wasEventTooMany |= rejection?.Kind == EventRejectionKind.Overload;
             string? warning = SendWarning.Of(rejection is null && _agent.HoldsOnlyCopy, refusalBySome, receipt.Warning);

@@ -37,7 +37,7 @@ internal sealed unsafe class HandlerEnvironment
         "SERF_EVENT_ID"u8.ToArray(), "SERF_EVENT_ATTEMPT"u8.ToArray(), "SERF_EVENT_TIME"u8.ToArray(),
         "SERF_QUERY_NAME"u8.ToArray(), "SERF_QUERY_LTIME"u8.ToArray(), "SERF_SENDER"u8.ToArray(),
         "SERF_SIGNER"u8.ToArray(), "SERF_RETRY_SIGNER"u8.ToArray(), "SERF_FILE"u8.ToArray(),
-        "SERF_DEPLOY_NAME"u8.ToArray(), "SERF_DEPLOY_VERSION"u8.ToArray(),
+        "SERF_DEPLOY_NAME"u8.ToArray(), "SERF_DEPLOY_VERSION"u8.ToArray(), "SERF_ANSWER_IDS"u8.ToArray(),
         "NOTIFY_SOCKET"u8.ToArray(), "WATCHDOG_USEC"u8.ToArray(), "WATCHDOG_PID"u8.ToArray(),
 
         Encoding.ASCII.GetBytes(AgentOptions.EventStoreVariable),
@@ -141,7 +141,7 @@ internal sealed unsafe class HandlerEnvironment
         bool valid = (!withEvent || AddText("SERF_EVENT="u8, invocation.Event.Kind.Label()))
             && Add("SERF_SELF_NAME="u8, invocation.SelfName.Span)
             && Add("SERF_SELF_ROLE="u8, invocation.SelfTags["role"u8].Span)
-            && (!withEvent || AddEvent(invocation))
+            && (withEvent ? AddEvent(invocation) : Add(WorkerAnswer.Variable, "1"u8))
             && (!withEvent || invocation.Event.Admission?.Signer is not { } signer
                 || Add("SERF_SIGNER="u8, ByteText.ToBytes(signer.Name)))
             && (!withEvent || invocation.Retry?.Signer is not { } retrier

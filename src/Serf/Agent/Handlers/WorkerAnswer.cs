@@ -8,14 +8,31 @@ namespace Serf.Agent.Handlers;
 /// <summary>What a line from the program of a <see cref="Worker"/> means.</summary>
 internal static class WorkerAnswer
 {
-    /// <param name="mayHaveId">
-    /// The program is written for <c>prefetch</c>. It cannot know for which events that option is set, or still set.
-    /// </param>
-    /// <returns>Null if the line is no answer to this event.</returns>
-    public static RunOutcome? Parse(string line, HandlerInvocation invocation, bool mayHaveId)
+    /// <summary>Tells a program that it may write <see cref="Greeting"/>, and answer with IDs in any case.</summary>
+    public static ReadOnlySpan<byte> Variable => "SERF_ANSWER_IDS="u8;
+
+    /// <summary>The line with which a program says that each of its answers begins with the ID.</summary>
+    public static string Greeting => "answer-ids";
+
+    /// <summary>Whether the line is the greeting, or an answer with the ID of some event.</summary>
+    public static bool ShowsIds(string line)
     {
-        int start = mayHaveId ? SkipId(line, invocation.Event) : 0;
-        if (start == 0 && NeedsId(invocation))
+        int space = line.IndexOf(' ', StringComparison.Ordinal);
+        if (space < 0 || !EventId.TryParse(line.AsSpan(0, space), out _))
+        {
+            return line == Greeting;
+        }
+
+        ReadOnlySpan<char> answer = line.AsSpan(space + 1);
+        return answer is "ok" || answer.StartsWith("ok ") || answer.StartsWith("error");
+    }
+
+    /// <param name="usesIds">The program has written a line that <see cref="ShowsIds"/>.</param>
+    /// <returns>Null if the line is no answer to this event.</returns>
+    public static RunOutcome? Parse(string line, HandlerInvocation invocation, bool usesIds)
+    {
+        int start = SkipId(line, invocation.Event);
+        if (start == 0 && NeedsId(invocation, usesIds))
         {
             return null;
         }
@@ -41,13 +58,13 @@ internal static class WorkerAnswer
     }
 
     /// <summary>The valid answers, for the log.</summary>
-    public static string Expected(HandlerInvocation invocation) =>
-        $"'{PrefixOf(invocation)}ok' or '{PrefixOf(invocation)}error'";
+    public static string Expected(HandlerInvocation invocation, bool usesIds) =>
+        $"'{PrefixOf(invocation, usesIds)}ok' or '{PrefixOf(invocation, usesIds)}error'";
 
     /// <summary>Why an event fails for which the program has written this line instead of an answer.</summary>
-    public static string FailureOf(string line, HandlerInvocation invocation)
+    public static string FailureOf(string line, HandlerInvocation invocation, bool usesIds)
     {
-        string prefix = PrefixOf(invocation);
+        string prefix = PrefixOf(invocation, usesIds);
         if (line.Length > 0 && !line.StartsWith(prefix, StringComparison.Ordinal))
         {
             return $"the answer does not begin with the ID: {line}";
@@ -73,9 +90,9 @@ internal static class WorkerAnswer
     }
 
     // With several lines in the pipe, one answer too many or too few would shift the verdicts of all later events.
-    private static bool NeedsId(HandlerInvocation invocation) =>
-        invocation is { Options.Prefetch: not null, Event: UserEvent };
+    public static bool NeedsId(HandlerInvocation invocation, bool usesIds) =>
+        invocation.Event is UserEvent && (usesIds || invocation.Options.Prefetch is not null);
 
-    private static string PrefixOf(HandlerInvocation invocation) =>
-        NeedsId(invocation) ? $"{((UserEvent)invocation.Event).Id} " : "";
+    private static string PrefixOf(HandlerInvocation invocation, bool usesIds) =>
+        NeedsId(invocation, usesIds) ? $"{((UserEvent)invocation.Event).Id} " : "";
 }

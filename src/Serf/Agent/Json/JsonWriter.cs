@@ -198,6 +198,16 @@ internal sealed class JsonWriter(bool isIndented = false) : IDisposable
         {
             byte unit = value[index];
 
+            // U+2028 and U+2029 end a line for some readers, such as readline of Node.js.
+            if (value[index..] is [0xE2, 0x80, (0xA8 or 0xA9) and byte last, ..])
+            {
+                _bytes.Write(value[start..index]);
+                _bytes.Write(last == 0xA8 ? "\\u2028"u8 : "\\u2029"u8);
+                index += 2;
+                start = index + 1;
+                continue;
+            }
+
             // After c2 come U+0080 to U+009F: terminals interpret them like ASCII control characters.
             bool isHighControl = unit is >= 0x80 and <= 0x9F && index > 0 && value[index - 1] == 0xC2;
             if (unit is >= 0x20 and not (byte)'"' and not (byte)'\\' and not 0x7F && !isHighControl)

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Simulation.Stores;
@@ -42,20 +43,32 @@ public sealed class JobFateTests
         Assert.Equal((verdict, 1), (outcome.Verdict, outcome.CountedCount));
     }
 
-    [Fact]
-    public void A_job_that_has_called_leave_is_no_known_success()
+    [Theory]
+    [InlineData(false, OutcomeVerdict.Success, JobFate.Succeeded)]
+    [InlineData(true, OutcomeVerdict.JobWithoutResult, JobFate.Ended)]
+    internal void The_success_of_a_job_that_has_called_leave_is_doubted_only_beside_release_1_24(
+        bool hasEarlierMember, OutcomeVerdict verdict, string state)
     {
+        if (hasEarlierMember)
+        {
+            SerfOptions options = ClusterWorld.Plain with { AnnouncedRelease = new ProgramRelease(1, 24, 0) };
+            SerfHost earlier = _world.Add("earlier", options, store: new MemoryDirectory());
+            earlier.Runs = new Book(RunState.NoHandler);
+            earlier.Join([_worker]);
+            _world.Run(12);
+        }
+
         EventId id = Run(RunOutcome.Success, leaves: true);
         _world.Kill(_worker);
         _world.Run(60);
 
         EventOutcome outcome = Wait(_sender, id);
 
-        Assert.Equal((OutcomeVerdict.JobWithoutResult, JobFate.Ended), (outcome.Verdict, outcome.Fate?.State));
+        Assert.Equal((verdict, state), (outcome.Verdict, outcome.Fate?.State));
     }
 
     [Fact]
-    public void A_later_node_says_only_that_the_job_has_ended_and_counts_no_failure()
+    public void A_later_node_learns_the_result_and_does_not_wait_for_nodes_without_the_event()
     {
         EventId id = Run(RunOutcome.Success);
         SerfHost added = Join("new", RunState.Unknown);
@@ -64,8 +77,8 @@ public sealed class JobFateTests
 
         EventOutcome outcome = Wait(added, id);
 
-        Assert.Equal((OutcomeVerdict.JobWithoutResult, JobFate.Ended), (outcome.Verdict, outcome.Fate?.State));
-        Assert.Equal(0, outcome.CountedCount);
+        Assert.Equal((OutcomeVerdict.Success, JobFate.Succeeded), (outcome.Verdict, outcome.Fate?.State));
+        Assert.Equal(1, outcome.CountedCount);
         Assert.True(_world.Now - start < TimeSpan.FromSeconds(10));
     }
 
@@ -90,18 +103,32 @@ public sealed class JobFateTests
     }
 
     [Theory]
-    [InlineData(RunState.Waiting, false)]
-    [InlineData(RunState.Ended, false)]
-    [InlineData(RunState.Taken, true)]
-    internal void A_success_of_the_job_excuses_no_other_run(RunState state, bool isJob)
+    [InlineData(RunState.Waiting, JobFate.Succeeded, OutcomeVerdict.Success)]
+    [InlineData(RunState.Unknown, JobFate.Succeeded, OutcomeVerdict.Success)]
+    [InlineData(RunState.Ended, JobFate.Cancelled, OutcomeVerdict.JobWithoutResult)]
+    [InlineData(RunState.Taken, JobFate.Cancelled, OutcomeVerdict.TooFew)]
+    internal void The_fate_decides_unless_a_node_holds_the_job(RunState other, string fate, OutcomeVerdict verdict)
     {
         EventOutcome outcome = new(Expectation.All);
-        outcome.Add("a", new EventReport(state, []) { IsJob = isJob });
+        outcome.Add("a", new EventReport(other, []));
         outcome.Add("b", new EventReport(RunState.Down, []));
 
-        outcome.Add(new JobFate(JobFate.Succeeded, "b"));
+        outcome.Add(new JobFate(fate, fate == JobFate.Succeeded ? "b" : ""));
 
-        Assert.Equal(OutcomeVerdict.TooFew, outcome.Verdict);
+        outcome.Verify();
+        Assert.Equal(verdict, outcome.Verdict);
+    }
+
+    [Fact]
+    public void A_node_that_has_forgotten_the_job_does_not_fail_its_success()
+    {
+        EventId id = Run(RunOutcome.Success);
+        _sender.Runs = new Book(RunState.Unknown);
+        _worker.Runs = new Book(RunState.Ended, isJob: true);
+
+        EventOutcome outcome = Wait(_sender, id);
+
+        Assert.Equal((OutcomeVerdict.Success, 1), (outcome.Verdict, outcome.CountedCount));
     }
 
     private SerfHost Join(string name, RunState state)
@@ -152,9 +179,10 @@ public sealed class JobFateTests
         return client.Outcome;
     }
 
-    private sealed class Book(RunState state) : IReportingStore
+    private sealed class Book(RunState state, bool isJob = false) : IReportingStore
     {
-        public void Report(EventId id, Action<EventReport> found) => found(new EventReport(state, []));
+        public void Report(EventId id, Action<EventReport> found) =>
+            found(new EventReport(state, []) { IsJob = isJob });
     }
 
     private sealed class Handler : IJobHandler

@@ -60,6 +60,34 @@ public sealed class CompactionTests
     }
 
     [Fact]
+    public void A_reader_of_the_history_skips_nothing_of_a_file_that_is_compacted_meanwhile()
+    {
+        List<UserEvent> kept = [];
+        for (int round = 0; round < 20; round++)
+        {
+            Finish(1);
+            kept.Add(Send("revoke", 10));
+        }
+
+        HistoryCursor place = default;
+        List<HistoryEntry> entries = [];
+        _store.ReadNext(ref place, since: 0, entries);
+        Assert.False(_store.IsCompactedAt(0));
+        Finish(200);
+        Assert.True(_store.IsCompactedAt(0));
+        entries.Clear();
+
+        while (_store.ReadNext(ref place, since: 0, entries))
+        {
+        }
+
+        // The old position means nothing among the new chunks, so the reader begins the file again.
+        Assert.Equal(
+            kept.Select(static one => one.Id),
+            entries.Where(static one => one.Name == "revoke").Select(static one => one.Id));
+    }
+
+    [Fact]
     public void A_job_that_finishes_late_is_compacted_then()
     {
         UserEvent[] slow = [.. Enumerable.Range(0, 20).Select(_ => Send("mail", 8000))];

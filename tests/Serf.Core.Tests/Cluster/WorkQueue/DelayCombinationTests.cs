@@ -197,23 +197,6 @@ public sealed class DelayCombinationTests
         Assert.Equal(first with { IsRepeat = true }, repeat.Receipt);
     }
 
-    [Theory]
-    [InlineData(30)]
-    [InlineData(0)]
-    public void A_repeat_of_a_cancelled_job_says_that_nothing_will_run(int delay)
-    {
-        _mail.Form();
-        EventOrder order = _mail.Order(30) with { Key = ByteString.FromText("k") };
-        EventId id = _mail.Send(order).Receipt.Id;
-        _mail.Sender.Agent!.Enter(node => node.Jobs.Cancel(id, _mail.Now));
-        _mail.Run(1);
-
-        EventReceipt repeat = _mail.Send(order with { WireName = _mail.Order(delay).WireName }).Receipt;
-
-        Assert.Equal((id, true), (repeat.Id, repeat.IsRepeat));
-        Assert.Contains("was cancelled, so nothing will run", repeat.Warning);
-    }
-
     [Fact]
     public void A_retry_does_not_repeat_the_delay_and_cannot_shorten_it()
     {

@@ -48,6 +48,36 @@ public sealed class KeyIndexTests
         Assert.Equal((IdOf(1, 1500), IdOf(2, 3000)), (Find(1), Find(2)));
     }
 
+    // That is all that a rewritten journal keeps, and all that a member with release 1.24 passes on.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Tombstones_alone_tell_a_freed_key_from_one_that_is_held(bool isBuiltFirst)
+    {
+        End(IdOf(1, 5));
+        End(IdOf(2, 6));
+        End(IdOf(3, 7));
+        End(IdOf(3, 8));
+        _table.FreeKey(IdOf(2, 6));
+        _table.FreeKey(IdOf(3, 7));
+        JobTable copy = new(_table.Room);
+        if (isBuiltFirst)
+        {
+            Assert.Null(copy.Keys.Find(NameOf(1), payload: null));
+        }
+
+        copy.End(block: 0, _table.Completions.KeysOf(0));
+
+        EventId[] found = [.. Enumerable.Range(1, 3).Select(key => copy.Keys.Find(NameOf(key), payload: null)!.Value)];
+        Assert.Equal([IdOf(1, 5), IdOf(2, 6), IdOf(3, 8)], found);
+        Assert.Equal([false, true, false], found.Select(copy.Keys.HasFreedKey));
+    }
+
+    // Journals of all later releases have it.
+    [Fact]
+    public void The_mark_of_a_freed_key_stays_as_it_was_released() =>
+        Assert.Equal(new EventId(7, 0x1634), CompletionIndex.FreeMarkOf(new EventId(7, 0x1234)));
+
     // Another digest would make each repeat through an upgraded agent a new job.
     [Fact]
     public void The_mark_stays_as_it_was_released() => Assert.Equal(

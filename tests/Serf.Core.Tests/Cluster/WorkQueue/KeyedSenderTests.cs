@@ -31,22 +31,29 @@ public sealed class KeyedSenderTests
     }
 
     [Fact]
-    public void A_repeat_gets_the_first_ID_through_any_node_while_the_job_is_open_and_after_its_end()
+    public void A_repeat_gets_the_first_ID_through_any_node()
     {
         EventReceipt first = Send(_sender, Order("a"));
         EventReceipt repeat = first with { IsRepeat = true };
 
         Assert.False(first.IsRepeat);
         Assert.Equal((repeat, repeat), (Send(_sender, Order("a")), Send(_worker, Order("a"))));
-
-        Cancel(first.Id);
-
-        repeat = repeat with
-        {
-            Warning = "the first job with this key was cancelled, so nothing will run. A new job needs another key",
-        };
-        Assert.Equal((repeat, repeat), (Send(_sender, Order("a")), Send(_worker, Order("a"))));
         Assert.Single(_worker.Delivered.OfType<UserEvent>());
+    }
+
+    // An agent that is killed between the write and the sync leaves the job only in the cache of its machine.
+    [Fact]
+    public void A_repeat_is_confirmed_only_after_a_sync()
+    {
+        Send(_sender, Order("a"));
+        _world.Kill(_sender);
+        _disk.SyncFault = "input/output error";
+        SerfHost restarted = Join("sender", _disk);
+
+        List<Answer> answers = Begin(restarted, Order("a"));
+        _world.Run(2);
+
+        Assert.Equal(EventRejectionKind.Unwritten, answers.Single().Rejection?.Kind);
     }
 
     [Fact]
@@ -118,6 +125,7 @@ public sealed class KeyedSenderTests
         SerfHost restarted = _world.Add("sender", ClusterWorld.Plain, store: _disk);
         Assert.Equal(0, restarted.Serf.Jobs.CountOpen(_queue));
 
+        restarted.Join([_worker]);
         EventReceipt repeat = Send(restarted, Order("a"));
 
         Assert.Equal(new EventReceipt(first.Single().Receipt.Id, IsRepeat: true), repeat);
@@ -137,10 +145,9 @@ public sealed class KeyedSenderTests
     }
 
     [Fact]
-    public void A_new_node_knows_the_key_of_a_job_that_has_ended_before_it_joined()
+    public void A_new_node_knows_the_key_as_soon_as_it_has_joined()
     {
         EventId id = Send(_sender, Order("a")).Id;
-        Cancel(id);
         SerfHost added = _world.Add("new", ClusterWorld.Plain, store: new MemoryDirectory());
         long join = added.Join([_worker], ignoreOld: true);
         while (!added.Completed.ContainsKey(join))
@@ -148,10 +155,32 @@ public sealed class KeyedSenderTests
             _world.Run(0.0001);
         }
 
-        EventReceipt repeat = Send(added, Order("a"));
+        Assert.Equal(new EventReceipt(id, IsRepeat: true), Send(added, Order("a")));
+    }
 
-        Assert.Equal(new EventReceipt(id, IsRepeat: true), repeat with { Warning = null });
-        Assert.Contains("was cancelled, so nothing will run", repeat.Warning);
+    [Fact]
+    public void A_restarted_node_refuses_a_key_until_it_has_the_jobs_that_it_has_missed()
+    {
+        _world.Kill(_sender);
+        EventId id = Send(_worker, Order("a")).Id;
+        SerfHost restarted = _world.Add("sender", ClusterWorld.Plain with { ExpectsPeers = true }, store: _disk);
+        List<Answer> early = Begin(restarted, Order("a"));
+        _world.Run(4);
+        Assert.Equal(EventRejectionKind.Overload, early.Single().Rejection?.Kind);
+
+        List<Answer> postponed = Begin(restarted, Order("a"));
+        restarted.Join([_worker]);
+        _world.Run(3);
+
+        Assert.Equal(new Answer(new EventReceipt(id, IsRepeat: true), null), postponed.Single());
+    }
+
+    [Fact]
+    public void A_name_without_any_handler_is_left_to_the_host_to_create()
+    {
+        List<Answer> answers = Begin(_sender, Order("a") with { WireName = ByteString.FromText("new") });
+
+        Assert.Equal(EventRejectionKind.NoQueue, answers.Single().Rejection?.Kind);
     }
 
     [Fact]
@@ -204,13 +233,6 @@ public sealed class KeyedSenderTests
         host.Join([_worker]);
         _world.Run(2);
         return host;
-    }
-
-    private void Cancel(EventId id)
-    {
-        Assert.Null(_worker.Serf.Jobs.Cancel(id, _world.Now));
-        _world.Run(2);
-        Assert.Equal(0, _sender.Serf.Jobs.CountOpen(_queue));
     }
 
     private void AssertUnusable(SerfHost host, EventOrder order, string reason)

@@ -171,6 +171,7 @@ internal sealed record HttpError(int Status, string Text, string Headers = "")
         rejection.Kind switch
         {
             EventRejectionKind.Invalid => 400,
+            EventRejectionKind.UnusableKey or EventRejectionKind.NoQueue or EventRejectionKind.FailedJob => 409,
 
             // The disk of a stopping agent works, and its client should try again.
             EventRejectionKind.Unwritten when rejection.Text != StoredDelivery.Stopping => 507,
@@ -193,6 +194,7 @@ internal sealed record HttpError(int Status, string Text, string Headers = "")
         415 => "Unsupported Media Type",
         417 => "Expectation Failed",
         421 => "Misdirected Request",
+        424 => "Failed Dependency",
         431 => "Request Header Fields Too Large",
         501 => "Not Implemented",
         503 => "Service Unavailable",

@@ -283,6 +283,13 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
             Send(ByteText.ToBytes(_filler));
         }
 
+        // Before the head, only an interim response can show whether the client is gone.
+        if (_feed is { IsHeld: true } && _probeCount > 0 && !_isOld)
+        {
+            _probeCount--;
+            output.Send("HTTP/1.1 100 Continue\r\n\r\n"u8, record: false);
+        }
+
         _fillAt = _hasSent ? now + _silenceTime : _fillAt;
         _hasSent = false;
     }
@@ -459,6 +466,9 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
 /// <summary>The source of a streaming response.</summary>
 internal interface IHttpFeed
 {
+    /// <summary>It sends nothing until its end, which may be hours away.</summary>
+    bool IsHeld => false;
+
     /// <summary>Called about once a second.</summary>
     void Advance(Instant now)
     {

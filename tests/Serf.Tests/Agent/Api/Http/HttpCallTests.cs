@@ -315,7 +315,7 @@ public sealed class HttpCallTests
     public void A_silent_answer_gets_a_space_before_a_proxy_ends_it()
     {
         HttpFixture bed = new();
-        bed.Send("POST /v1/event/a?wait=5m HTTP/1.0\n\n");
+        bed.Send("POST /v1/event/a?wait=5m&output=true HTTP/1.0\n\n");
         string sent = "";
         for (int second = 0; second < 70; second++)
         {

@@ -37,10 +37,13 @@ public sealed class HttpOutputTests
         sink.Printed(_node, 10, "rest\nlast"u8);
         sink.Reported(_node, new EventReport(RunState.Ended, []));
         sink.Ended();
+        string[] verdict = start.Contains("wait", StringComparison.Ordinal)
+            ? ["""{"kind":"done","counted":1,"succeeded":1,"failed":0,"success":true}"""]
+            : [];
         Assert.Equal(
             [
                 Line("one"), Line("two\\u001b"), """{"kind":"skipped","node":"a","bytes":18}""",
-                """{"kind":"output","node":"a","line":"last","partial":true}""", Ended,
+                """{"kind":"output","node":"a","line":"last","partial":true}""", Ended, .. verdict,
             ],
             Read(bed).Where(line => !line.StartsWith("{\"id\"", StringComparison.Ordinal)));
         Assert.True(bed.Output.IsClosed);

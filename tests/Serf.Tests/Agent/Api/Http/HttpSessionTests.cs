@@ -302,7 +302,7 @@ public sealed class HttpSessionTests
 
     [Theory]
     [InlineData("GET /v1/events")]
-    [InlineData("POST /v1/event/a?wait=1s")]
+    [InlineData("POST /v1/event/a?wait=1s&output=true")]
     [InlineData("GET /v1/history")]
     [InlineData("GET /v1/members?wait=1s")]
     [InlineData("POST /v1/query/load")]

@@ -119,7 +119,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         HttpParameters parameters = request.Parameters;
         Expectation? counts = null;
         long? tail = null;
-        bool coalesce = true;
+        bool coalesce = false;
         TimeSpan expires = TimeSpan.Zero;
         TimeSpan delay = TimeSpan.Zero;
         TimeSpan wait = TimeSpan.Zero;
@@ -146,6 +146,8 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             return RefusalByAll(name, target) ?? closed;
         }
 
+        error ??= RefusalOfKey(request);
+
         // Checked before the event is sent, because a client resends the event after an error.
         if (error is null && wait > TimeSpan.Zero && agent.NotReadyReason is { } notReadyReason)
         {
@@ -154,22 +156,25 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
 
         error ??= tail is not null && feeds.OutputRejection(isReadOnly: false) is { } full ? new(503, full) : null;
 
-        // A client that waits sees the refusals among the results.
-        error ??= wait == TimeSpan.Zero ? RefusalByAll(name, target) : null;
+        // A client that waits sees the refusals among the results. But a key may create a queue.
+        error ??= wait == TimeSpan.Zero || request.KeyCount > 0 ? RefusalByAll(name, target) : null;
         if (error is not null)
         {
             return error;
         }
 
-        request.Hold();
         uint lifetime = (uint)Math.Min(Math.Ceiling(expires.TotalSeconds), uint.MaxValue);
         EventRequest order = new(name, request.Body, coalesce, lifetime)
         {
             Target = target,
             IsAwaited = wait > TimeSpan.Zero,
             Trace = request.Trace,
+            Key = request.Key,
         };
-        Publish(request, order, wait, counts, tail);
+        RunFeed? feed = order.IsAwaited
+            ? new(request.Session, agent, feeds, wait, counts) { IsNew = true, Tail = tail, Access = request.Results }
+            : null;
+        Publish(request, order, feed);
         return null;
     }
 
@@ -203,32 +208,6 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         });
     }
 
-    private void Publish(HttpRequest request, EventRequest order, TimeSpan wait, Expectation? counts, long? tail)
-    {
-        IdempotencyKey key = new(request);
-        key.Publish(agent, order, (receipt, rejected) =>
-        {
-            string? refusal = wait == TimeSpan.Zero ? agent.RefusalBySome(order) : null;
-            string sent = ReceiptOf(receipt, key, SendWarning.Of(agent.HoldsOnlyCopy, refusal, receipt.Warning));
-            if (rejected is not null)
-            {
-                request.Session.Reject(HttpError.Of(rejected));
-            }
-            else if (wait == TimeSpan.Zero)
-            {
-                request.Session.Reply(200, HttpRouter.JsonType, ByteText.ToBytes(sent));
-            }
-            else if (!request.IsGone)
-            {
-                RunFeed feed = new(request.Session, agent, feeds, wait, counts)
-                {
-                    IsNew = true, Tail = tail, Access = request.Results,
-                };
-                feed.Start(receipt, sent);
-            }
-        });
-    }
-
     // The dashboard offers only the actions that this permits.
     private string AccessHeader(HttpRequest request)
     {
@@ -251,11 +230,54 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         return new HttpError(403, RpcNames.RefusedByAll + reason + advice);
     }
 
-    private static string ReceiptOf(EventReceipt receipt, IdempotencyKey key, string? otherWarning)
+    /// <param name="feed">Null if the client does not wait.</param>
+    private void Publish(HttpRequest request, EventRequest order, RunFeed? feed)
+    {
+        request.Hold();
+        QueueOperations queues = new(agent, "over HTTP by " + request.Session.ClientText);
+        queues.Publish(order, (receipt, rejection) =>
+        {
+            if (rejection is not null)
+            {
+                request.Session.Reject(HttpError.Of(rejection));
+                return;
+            }
+
+            string? refusal = feed is null ? agent.RefusalBySome(order) : null;
+            string? warning = SendWarning.Of(agent.HoldsOnlyCopy, refusal, receipt.Warning);
+            string sent = ReceiptOf(receipt, hasKey: !order.Key.IsEmpty, warning);
+            if (feed is null)
+            {
+                request.Session.Reply(200, HttpRouter.JsonType, ByteText.ToBytes(sent));
+            }
+            else if (!request.IsGone)
+            {
+                feed.Start(receipt.Id, isKnown: true, sent);
+            }
+        });
+    }
+
+    // A variable that is not set must not turn the protection off.
+    private static HttpError? RefusalOfKey(HttpRequest request)
+    {
+        if (request.KeyCount > 1)
+        {
+            return HttpError.Of(EventRejection.OfKey("the header Idempotency-Key comes twice"));
+        }
+
+        if (request.KeyCount == 1 && request.Key.IsEmpty)
+        {
+            return HttpError.Of(EventRejection.OfKey("the header Idempotency-Key is empty"));
+        }
+
+        return null;
+    }
+
+    private static string ReceiptOf(EventReceipt receipt, bool hasKey, string? warning)
     {
         using JsonWriter json = new();
         json.BeginObject().Text("id"u8, receipt.Id.ToString());
-        if (key.IsUsed)
+        if (hasKey)
         {
             json.Key("repeat"u8).Bool(receipt.IsRepeat);
         }
@@ -265,7 +287,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             json.Text("due"u8, Timestamps.Text(receipt.DueAt));
         }
 
-        if (key.AddWarningTo(otherWarning) is { } warning)
+        if (warning is not null)
         {
             json.Text("warning"u8, warning);
         }

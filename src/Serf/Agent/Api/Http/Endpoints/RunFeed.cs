@@ -19,14 +19,18 @@ namespace Serf.Agent.Api.Http.Endpoints;
 
 /// <summary>
 /// One client that receives a line for each node about the handlers of one event, and their output if it
-/// wants that. The answer begins when some node knows the event, because it is an error if none does.
+/// wants that. The answer begins when some node knows the event, because it is an error if none does. A wait without
+/// output is answered at its end, so that the status can be its verdict.
 /// </summary>
 /// <param name="wait">Time that the handlers have to end; zero to report their present state.</param>
-/// <param name="expectation">Null, or the condition for success in a last line with counts.</param>
+/// <param name="expectation">The condition for success. Null if the client has asked for no counts.</param>
 internal sealed class RunFeed(
     HttpSession session, IClientAgent agent, EventFeeds feeds, TimeSpan wait, Expectation? expectation)
     : IOutputSink, IHttpFeed
 {
+    // The event was sent, so a 5xx would make clients send it again. Some also do that after 408 and 409.
+    private const int NoSuccessStatus = 424;
+
     // Output is followed with long waits. A node that lacks an earlier event must not use them up.
     private static readonly TimeSpan _unknownTimeout = TimeSpan.FromSeconds(3);
 
@@ -42,7 +46,9 @@ internal sealed class RunFeed(
     private bool _hasBegun;
     private bool _isWhole;
     private bool _isOver;
-    private bool _isRepeat;
+
+    // The line before the results; may be empty.
+    private string _first = "";
 
     /// <summary>The event was sent for this request.</summary>
     public bool IsNew { get; init; }
@@ -72,14 +78,11 @@ internal sealed class RunFeed(
     /// <summary>The signature of the retry; null for none.</summary>
     public Signature? Signature { get; init; }
 
-    private bool HasOutput => !session.IsHead && Access != ResultAccess.Verdict;
+    public bool IsHeld => wait > TimeSpan.Zero && Tail is null && !session.IsHead;
 
-    /// <summary>Follows the event that the request has sent, or has repeated.</summary>
-    public void Start(EventReceipt receipt, string first)
-    {
-        _isRepeat = receipt.IsRepeat;
-        Start(receipt.Id, isKnown: true, first);
-    }
+    private bool IsStreaming => _hasBegun && !_isOver && !IsHeld;
+
+    private bool HasOutput => !session.IsHead && Access != ResultAccess.Verdict;
 
     /// <param name="isKnown">This node knows the event.</param>
     /// <param name="first">A line that comes first, if the event is known; may be empty.</param>
@@ -110,12 +113,20 @@ internal sealed class RunFeed(
             rejection = Watch(id, request, limit, hasOutput: false);
         }
 
-        if (rejection is not null)
+        if (rejection is not null && IsNew)
+        {
+            using JsonWriter json = new();
+            json.BeginObject().Text("kind"u8, RpcNames.Done).Key("success"u8).Bool(false);
+            json.Text("error"u8, "it was sent, but cannot be waited for: " + rejection);
+            Reply(NoSuccessStatus, first + json.EndObject() + "\n");
+        }
+        else if (rejection is not null)
         {
             session.Reject(new HttpError(503, rejection));
         }
         else if (isKnown)
         {
+            _first = first;
             Begin();
             Send(first);
         }
@@ -160,12 +171,17 @@ internal sealed class RunFeed(
             Release();
             session.Reject(new HttpError(404, "no live node knows this event"));
         }
+        else if (!_isOver && IsHeld)
+        {
+            string lines = _first + string.Concat(_outcome.Reports.Keys.Select(LineOf)) + Counts();
+            Reply(_outcome.Verdict == OutcomeVerdict.Success ? 200 : NoSuccessStatus, lines);
+        }
         else if (!_isOver)
         {
             // A node that has not finished gets a last line after its output.
             _outcome.Reports.Keys.Where(node => IsSentLast(node) || _printing.Contains(node)).ToList()
                 .ForEach(node => Send(LineOf(node), endedNode: node));
-            Send(LastLine());
+            Send(expectation is not null || wait > TimeSpan.Zero ? Counts() : "");
             _isWhole = true;
             _ = SendLate(default);
         }
@@ -237,6 +253,12 @@ internal sealed class RunFeed(
         feeds.OutputReaders.Remove(this);
     }
 
+    private void Reply(int status, string lines)
+    {
+        Release();
+        session.Reply(status, HttpRouter.LinesType, Encoding.UTF8.GetBytes(lines));
+    }
+
     private void Begin()
     {
         if (_hasBegun || _isOver)
@@ -245,6 +267,11 @@ internal sealed class RunFeed(
         }
 
         _hasBegun = true;
+        if (IsHeld)
+        {
+            return;
+        }
+
         _isOver = !session.Begin(HttpRouter.LinesType, this);
         foreach (string node in _outcome.Reports.Keys)
         {
@@ -252,27 +279,19 @@ internal sealed class RunFeed(
         }
     }
 
-    private bool IsSentLast(string node)
-    {
-        EventReport report = _outcome.Reports[node];
-
-        // Such a line would look like a failure, although the job may turn out to have succeeded long ago.
-        if (_isRepeat && report.State is RunState.Down or RunState.Unknown or RunState.Silent)
-        {
-            return true;
-        }
-
-        return RunJson.ComesLast(report);
-    }
+    private bool IsSentLast(string node) => RunJson.ComesLast(_outcome.Reports[node]);
 
     private void SendReport(string node)
     {
         bool isFinal = _outcome.Reports[node].IsFinal;
         _ = isFinal && _printing.Remove(node);
-        Send(IsSentLast(node) ? "" : LineOf(node), endedNode: isFinal ? node : null);
+        if (IsStreaming)
+        {
+            Send(IsSentLast(node) ? "" : LineOf(node), endedNode: isFinal ? node : null);
+        }
     }
 
-    // Without a summary, the lines that report a failure have to say that the event is kept.
+    // A client that has asked for no counts may read only the lines of the nodes.
     private string LineOf(string node)
     {
         EventReport report = _outcome.Reports[node];
@@ -293,41 +312,14 @@ internal sealed class RunFeed(
 
     private void Send(string line, string? endedNode = null)
     {
-        if (_hasBegun && !_isOver && _backlog is not null)
+        if (IsStreaming && _backlog is not null)
         {
             _backlog.AddLine(line, endedNode);
             session.AwaitRoom();
         }
-        else if (_hasBegun && !_isOver)
+        else if (IsStreaming)
         {
             session.Send(Encoding.UTF8.GetBytes(line));
-        }
-    }
-
-    private string LastLine()
-    {
-        if (expectation is not null)
-        {
-            return Counts();
-        }
-
-        // Clients without keys were written for an answer in which each further line is a node.
-        if (!_isRepeat || _outcome.Fate is null)
-        {
-            return "";
-        }
-
-        using JsonWriter json = new();
-        json.BeginObject().Text("kind"u8, "job");
-        AddFate(json);
-        return json.EndObject() + "\n";
-    }
-
-    private void AddFate(JsonWriter json)
-    {
-        if (_outcome.Fate is { } fate)
-        {
-            json.Text("job_state"u8, fate.State).Text("note"u8, fate.Text);
         }
     }
 
@@ -338,7 +330,11 @@ internal sealed class RunFeed(
         json.Number("succeeded"u8, _outcome.SucceededCount);
         json.Number("failed"u8, _outcome.Count(NodeOutcome.Failed));
         json.Key("success"u8).Bool(_outcome.Verdict == OutcomeVerdict.Success);
-        AddFate(json);
+        if (_outcome.Fate is { } fate)
+        {
+            json.Text("job_state"u8, fate.State).Text("note"u8, fate.Text);
+        }
+
         _ = Kept(_outcome.Verdict) is { } kept ? json.Text("kept"u8, kept) : json;
         if (Files is not null && agent.ManifestOf(Files.Id) is { } manifest)
         {

@@ -1,0 +1,22 @@
+using System.Text.Json.Nodes;
+using Serf.Agent.Json;
+using Xunit;
+
+namespace Serf.Tests.Agent.Json;
+
+public sealed class LineSeparatorTests
+{
+    [Theory]
+    [InlineData("a\u2028b\u2029", @"a\u2028b\u2029")]
+    [InlineData("\u2028\u0085\n", @"\u2028\u0085\n")]
+    [InlineData("\u2027\u202A", "\u2027\u202A")]
+    public void A_line_of_JSON_has_no_character_that_ends_a_line(string text, string escaped)
+    {
+        using JsonWriter json = new();
+
+        json.Text(text);
+
+        Assert.Equal($"\"{escaped}\"", json.ToString());
+        Assert.Equal(text, (string?)JsonNode.Parse(json.ToString()));
+    }
+}
