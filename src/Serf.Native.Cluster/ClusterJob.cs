@@ -103,7 +103,7 @@ public sealed class JobReceipt(string id)
     public bool IsRepeat { get; init; }
 
     /// <summary>
-    /// When the job may start, by the cluster's clocks. Null without a <see cref="SendJobOptions.Delay"/>, and for a
+    /// When the job may start, by its sender's clock. Null without a <see cref="SendJobOptions.Delay"/>, and for a
     /// repeat of a job that has ended.
     /// </summary>
     public DateTimeOffset? DueAt { get; init; }

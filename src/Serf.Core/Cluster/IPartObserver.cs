@@ -12,8 +12,8 @@ namespace Serf.Cluster;
 /// </summary>
 internal interface IPartObserver
 {
-    /// <summary>The time by which delayed jobs are due.</summary>
-    ClusterClock Clock { get; }
+    /// <summary>Tells whether this node may go by its wall clock.</summary>
+    MemberClocks Clocks { get; }
 
     /// <summary>A member is alive and was not before.</summary>
     void OnMemberJoined(ByteString name);

@@ -10,7 +10,7 @@ namespace Serf.Cluster;
 // Passes the calls of lower parts on to higher ones.
 internal sealed partial class SerfNode : IPartObserver
 {
-    ClusterClock IPartObserver.Clock => _clock;
+    MemberClocks IPartObserver.Clocks => _clocks;
 
     void IPartObserver.OnMemberJoined(ByteString name) => _queries.Collector.MemberJoined(name);
 
@@ -18,7 +18,7 @@ internal sealed partial class SerfNode : IPartObserver
 
     void IPartObserver.OnMemberEvent(SerfEventKind kind, ClusterMember member, Instant now)
     {
-        _clock.OnMembersChanged();
+        _clocks.OnMembersChanged();
         _membership.Outdated.OnMemberEvent(kind, member, now);
         _once.OnMemberChanged(kind, member, now);
         _membership.Persisted.Record();

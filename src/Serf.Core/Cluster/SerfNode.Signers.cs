@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
@@ -59,6 +60,11 @@ internal sealed partial class SerfNode
         ByteString wireName, EventTarget? target, bool countsThisNode, Instant now, bool isQuery = false)
     {
         ByteString name = EventTarget.NameIn(Signature.TakeFrom(wireName, out Signature? signature));
+        if (signature is not null && RefusalForOwnClock(name, signature, target, now) is { } byClock)
+        {
+            return byClock;
+        }
+
         bool isJob = !isQuery && target?.Keep is null && _workQueue.IsQueue(name);
         bool isAcceptedWithoutHandler = false;
         string? refusal = null;
@@ -125,6 +131,26 @@ internal sealed partial class SerfNode
 
         string others = count > 1 ? $" and {count - 1} more" : "";
         return $"it may not run on {VisibleText.Of(found.Member.ToString())}{others}: {found.Reason}";
+    }
+
+    private string? RefusalForOwnClock(ByteString wireName, Instant now)
+    {
+        UserEvent unsent = new(0, wireName, null, coalesce: false);
+        return unsent.Signature is null ? null : RefusalForOwnClock(unsent.Name, unsent.Signature, unsent.Target, now);
+    }
+
+    // That this node would run the event does not count if its own clock is the wrong one.
+    private string? RefusalForOwnClock(ByteString name, Signature signature, EventTarget? target, Instant now)
+    {
+        long own = _node.WallTime;
+        if (_clocks.Judge(now, out long error) != ClockVerdict.Outvoted || WrongClock.Of(signature, [own]) is not null)
+        {
+            return null;
+        }
+
+        bool isCheckedByOthers = Recipients(target, countsThisNode: false, now)
+            .Any(member => _node.MemberSigners.IsProtectedOn(member.Signers, name));
+        return isCheckedByOthers ? WrongClock.Of(signature, [own - error]) : null;
     }
 
     // For a node that protects the name.

@@ -13,6 +13,7 @@ internal sealed partial class SerfNode
     /// <param name="onClosed">Runs when each call of <see cref="SendUserEvent"/> so far has completed.</param>
     public void CloseEvents(Action onClosed, Instant now)
     {
+        _signedSender.Close(now);
         if (_events.Stored is { } stored)
         {
             _delayedSender.Close(now);

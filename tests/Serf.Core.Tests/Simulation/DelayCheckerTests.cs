@@ -6,7 +6,7 @@ using Xunit;
 namespace Serf.Core.Tests.Simulation;
 
 /// <summary>
-/// The checker of delays notices a job on either side of its time. Jobs follow the majority of the clocks, so setting
+/// The checker of delays notices a job on either side of its time. Jobs go by the wall clocks, so setting
 /// all of them wrong plants these faults.
 /// </summary>
 public sealed class DelayCheckerTests

@@ -45,8 +45,7 @@ public sealed class DelayScriptTests
         int[] last = [.. Enumerable.Range(Size * 2, Size)];
         Array.ForEach(last, slot => script.Agent(slot).Kill(isPowerLost: true));
 
-        // Beside six dead members, all three clocks are needed.
-        script.Machine(last[1]).ClockError = retires ? TimeSpan.MillisecondsPerDay : 0;
+        script.Machine(last[1]).ClockError = TimeSpan.MillisecondsPerDay;
         Array.ForEach(last, slot => script.Start(slot));
         Assert.All(jobs, static job => Assert.Empty(job.Grants));
 

@@ -36,18 +36,6 @@ public sealed class DelayWaitTests
         AssertBeginsAfterWait(script);
     }
 
-    [Fact]
-    public void One_of_two_nodes_that_restarts_alone_may_wait_for_the_whole_delay_again()
-    {
-        JobScript script = SendThenLose(size: 2, lostCount: 1, restartedCount: 0);
-        script.Run(10);
-        script.Agent(1).Kill(isPowerLost: false);
-        script.Start(1);
-
-        Assert.Null(script.Finish());
-        Assert.Single(script.Record.Jobs[0].Turns);
-    }
-
     [Theory]
     [InlineData(3, 10)]
     [InlineData(2, 2)]
@@ -56,7 +44,7 @@ public sealed class DelayWaitTests
         JobScript script = SendThenLose(size: 4, lostCount: 1, restartedCount);
         script.Run(5);
 
-        // Jobs follow the majority of the clocks, so setting all of them back makes the job late.
+        // No clock outvotes another, so setting all of them back makes the job late.
         Array.ForEach([0, 1, 2, 3], slot => script.Machine(slot).Skew = -1000 * slowSeconds);
 
         SimFailureException failure = Assert.Throws<SimFailureException>(() => script.Finish());

@@ -110,7 +110,7 @@ internal static class ClockFaults
         Step(machine, (long)TimeSpan.FromHours(hours).TotalMilliseconds);
     }
 
-    private static void Correct(Machine machine)
+    public static void Correct(Machine machine)
     {
         if (machine.ClockError != 0)
         {

@@ -4,14 +4,13 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
-using Serf.Simulation.Network;
 
 namespace Serf.Simulation.Jobs;
 
 /// <summary>
-/// The promises of a delay, by the simulator's own time. Whatever the faults, no worker gets a job before the delay has
-/// passed since its client's call. In a healthy cluster the job is accepted, and a free worker starts it within a
-/// second. Neither side has an excuse, so a world that draws delays must keep most clocks right.
+/// The promises of a delay, by the simulator's own time. No worker gets a job before the delay has passed since its
+/// client's call, and a minority of wrong clocks changes that by at most five seconds. While most running clocks are
+/// right, a right one accepts the job, and a free worker with a right one starts it within a second.
 /// </summary>
 internal sealed class DelayChecker : AgentObserver
 {
@@ -22,12 +21,13 @@ internal sealed class DelayChecker : AgentObserver
 
     private static readonly TimeSpan _lateMax = TimeSpan.FromSeconds(1);
 
-    // The waits for members that may be gone for good: docs/jobs.md#when-a-job-runs-twice and docs/jobs.md#delays.
-    private static readonly TimeSpan _workerWait = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan _clockWait = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan _minorityErrorMax = TimeSpan.FromSeconds(5);
 
-    // A sender knows the members' clocks only to within a round trip, and faults hold up packets in both directions.
-    private static readonly TimeSpan _faultyRoundTrip = SimNetwork.DelayMax * 2;
+    // From the decision to take a job until its handler has it, and from a corrected clock until it is confirmed.
+    private static readonly TimeSpan _decisionTime = TimeSpan.FromSeconds(2);
+
+    // The wait for members that may be gone for good: docs/jobs.md#when-a-job-runs-twice.
+    private static readonly TimeSpan _workerWait = TimeSpan.FromMinutes(1);
 
     private readonly SimCluster _cluster;
     private readonly JobRecorder _record;
@@ -37,6 +37,7 @@ internal sealed class DelayChecker : AgentObserver
     public DelayChecker(SimCluster cluster, JobRecorder record, JobChecker jobs)
     {
         (_cluster, _record, _jobs, _troubledAt) = (cluster, record, jobs, cluster.World.Now);
+        Clocks = new ClockRecord(cluster);
         cluster.Observers.Add(this);
         record.Accepted += OnAccepted;
         record.Refused += OnRefused;
@@ -46,15 +47,40 @@ internal sealed class DelayChecker : AgentObserver
     /// <summary>What the long links of a world add to the start of a job.</summary>
     public TimeSpan LinkTime { get; set; }
 
+    public ClockRecord Clocks { get; }
+
     private Instant Now => _cluster.World.Now;
 
     // Right clocks differ a little, and no node can tell which of them is exact.
     private TimeSpan ClockSpread => TimeSpan.FromMilliseconds(
         _cluster.Machines.Max(static machine => machine.Skew) - _cluster.Machines.Min(static machine => machine.Skew));
 
+    /// <summary>A node has the event of a job. The first one shows which time its sender has given it.</summary>
+    /// <returns>Null, or what is wrong.</returns>
+    public string? ExamineTime(SimJob job, UserEvent userEvent, SimAgent agent)
+    {
+        if (job.Delay == TimeSpan.Zero || job.TimeError is not null || userEvent.Origin.SentAt == 0)
+        {
+            return null;
+        }
+
+        // It was sent at some time since its client's call. Wall clocks count whole milliseconds.
+        Clocks.Look();
+        long latest = agent.RightTime + 1;
+        long earliest = latest - (long)(Now - job.SentAt).TotalMilliseconds - 2;
+        long sentAt = userEvent.Origin.SentAt;
+        TimeSpan error = TimeSpan.FromMilliseconds(sentAt - Math.Clamp(sentAt, earliest, latest));
+        job.TimeError = error.Duration() > ClockSpread ? error : TimeSpan.Zero;
+        Instant since = job.SentAt + -JobLinks.Interval;
+        TimeSpan limit = ClockSpread + (Clocks.WasAnyWrongSince(since) ? _minorityErrorMax : TimeSpan.Zero);
+        return error.Duration() <= limit || Clocks.WasAnyUnopposedSince(since)
+            ? null
+            : $"{job} has a time that is wrong by {error.TotalSeconds:F3}s";
+    }
+
     /// <summary>A worker gets a job.</summary>
     /// <returns>Null, or what is wrong.</returns>
-    public string? Give(SimJob job)
+    public string? Give(SimJob job, SimAgent worker)
     {
         if (job.Delay == TimeSpan.Zero)
         {
@@ -67,7 +93,7 @@ internal sealed class DelayChecker : AgentObserver
         }
 
         TimeSpan early = job.SentAt + job.Delay - Now;
-        if (early > ClockSpread)
+        if (early > ClockSpread && !MayBeEarly(job, worker.Machine, early - ClockSpread))
         {
             return $"it takes {job} {early.TotalSeconds:F4}s early";
         }
@@ -83,6 +109,26 @@ internal sealed class DelayChecker : AgentObserver
 
     public override void OnAgentEnding(SimAgent agent, bool isPowerLost) => _troubledAt = Now;
 
+    private bool MayBeEarly(SimJob job, Machine worker, TimeSpan early)
+    {
+        Clocks.Look();
+
+        // A run elsewhere shows a worker that the time has come, and was judged itself.
+        if (job.Grants.Count > 0 || Clocks.WasUnopposedSince(worker, Now + -_decisionTime))
+        {
+            return true;
+        }
+
+        // ExamineTime has allowed this.
+        if (job.TimeError < -_minorityErrorMax / 2)
+        {
+            return early + job.TimeError <= _minorityErrorMax;
+        }
+
+        bool hasWrongClock = job.TimeError < TimeSpan.Zero || Clocks.WasWrongSince(worker, Now + -_decisionTime);
+        return hasWrongClock && early <= _minorityErrorMax;
+    }
+
     private void OnAccepted(SimJob job)
     {
         if (job.Delay == TimeSpan.Zero)
@@ -93,7 +139,7 @@ internal sealed class DelayChecker : AgentObserver
         See(JobCoveragePoint.DelayedJobSent);
         See(JobCoveragePoint.DelayedJobSentByWrongClock, _cluster.Machines[job.Sender.Slot].ClockError != 0);
         Instant dueAt = job.AcceptedAt + job.Delay;
-        TimeSpan limit = _lateMax + LinkTime + ClockSpread + (WasHealthySince(job.SentAt) ? default : _faultyRoundTrip);
+        TimeSpan limit = _lateMax + LinkTime + ClockSpread;
         _cluster.World.ScheduleAt(dueAt + limit, () => ExamineStart(job, dueAt, limit));
     }
 
@@ -106,7 +152,7 @@ internal sealed class DelayChecker : AgentObserver
 
         See(JobCoveragePoint.DelayedJobRefused);
         bool hasWorker = _record.Agents.Any(agent => agent.WorkerSince < job.SentAt + -RecoveryTime);
-        if (job.Sender.KeepsJobs && hasWorker && WasHealthySince(job.SentAt))
+        if (job.Sender.KeepsJobs && hasWorker && WasHealthySince(job.SentAt) && MustAccept(job))
         {
             job.Sender.Host.Require($"it refuses {job} in a healthy cluster: {rejection.Text}");
         }
@@ -118,10 +164,26 @@ internal sealed class DelayChecker : AgentObserver
         }
     }
 
+    private bool MustAccept(SimJob job)
+    {
+        Clocks.Look();
+        bool isAlone = _cluster.Agents.Count() == 1 && job.SentAt < job.Sender.StartedAt + _workerWait;
+        return Clocks.HasRightMajority && !isAlone && !Clocks.WasWrongSince(_cluster.Machines[job.Sender.Slot], job.SentAt);
+    }
+
     // JobChecker holds that the jobs which are due in bad times run when those are over.
     private void ExamineStart(SimJob job, Instant dueAt, TimeSpan limit)
     {
-        if (!WasHealthySince(dueAt) || !_jobs.MustSurvive(job))
+        // A stored job keeps the time that a fast sender has given it.
+        Instant givenAt = job.AcceptedAt + job.Delay + (job.TimeError ?? TimeSpan.Zero);
+        if (dueAt < givenAt)
+        {
+            _cluster.World.ScheduleAt(givenAt + limit, () => ExamineStart(job, givenAt, limit));
+            return;
+        }
+
+        Clocks.Look();
+        if (!Clocks.HasRightMajority || !WasHealthySince(dueAt) || !_jobs.MustSurvive(job))
         {
             return;
         }
@@ -175,6 +237,7 @@ internal sealed class DelayChecker : AgentObserver
     {
         Instant recovering = since + -RecoveryTime;
         return _record.Of(agent.Host).WorkerSince < recovering && !agent.Handlers.IsBusy
+            && !Clocks.WasWrongSince(agent.Machine, since + -_decisionTime)
             && !agent.Machine.Runs.Exists(run => run.IsAlive || (run.Agent == agent && WasInTheWay(run)));
 
         bool WasInTheWay(SimRun run) => run.SeenAt >= (run.Failure is null ? since : recovering);
@@ -183,7 +246,9 @@ internal sealed class DelayChecker : AgentObserver
     private void Watch()
     {
         int count = _cluster.Agents.Count();
-        if (_cluster.World.Chaos.IsOn || _cluster.CutUntil >= Now || _cluster.Agents.Any(IsTroubled) || LacksClocks())
+        Clocks.Look();
+        bool hasFaults = _cluster.World.Chaos.IsOn || _cluster.CutUntil >= Now || _cluster.Agents.Any(IsTroubled);
+        if (hasFaults || !Clocks.HasRightMajority)
         {
             _troubledAt = Now;
         }
@@ -193,20 +258,6 @@ internal sealed class DelayChecker : AgentObserver
         bool IsTroubled(SimAgent agent) =>
             !agent.IsAvailable || agent.Host.Serf.Swim.AliveCount != count || agent.Machine.DiskFullUntil >= Now;
     }
-
-    /// <summary>
-    /// A node cannot tell dead members from a cut. Until they are removed, it needs three right clocks, or half of all.
-    /// </summary>
-    public bool LacksClocks()
-    {
-        int rightCount = _cluster.Agents.Count(static agent => agent.Machine.ClockError == 0);
-        int memberCount = _cluster.Machines.Count(static one => one is { LifeCount: > 0, IsDismissed: false });
-        return (rightCount < 3 && rightCount * 2 < memberCount) || (memberCount == 2 && HasRestartedAlone());
-    }
-
-    // One of two nodes has started while the other was gone, so it has read no clock but its own.
-    private bool HasRestartedAlone() => _record.Agents.ToList() is [{ } lone] && Now < lone.StartedAt + _clockWait
-        && _record.Lives.All(life => life == lone || life.EndedAt <= lone.StartedAt);
 
     private void See(JobCoveragePoint sight, bool isSeen = true)
     {

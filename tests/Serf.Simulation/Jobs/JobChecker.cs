@@ -158,7 +158,7 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
             int successCount = job.Turns.Count(static turn => turn is { IsDone: true, HasFailed: false });
             bool isGivenUp = job.Turns.Exists(static turn => turn is { IsDone: true, HasFailed: true });
             bool isEnded = isFailed ? isGivenUp || job.WasRetried : successCount >= job.CopyCount || job.AcceptedAt == Instant.Never;
-            if (isEnded)
+            if (isEnded || job.IsPostponed)
             {
                 continue;
             }

@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 
@@ -104,17 +105,23 @@ internal sealed class JobWorkload : Workload
     /// <returns>Null, or a delayed job that a node has. Its client may not have got an answer.</returns>
     public string? FindDelayed() => Cluster.Agents
         .SelectMany(agent => agent.Host.Serf.Jobs.ListDelayed(_name, countMax: 1)
-            .Select(job => $"{agent} still delays {Record.Find(job.Event)}"))
+            .Select(info => Record.Find(info.Event))
+            .Where(static job => !job.IsPostponed)
+            .Select(job => $"{agent} still delays {job}"))
         .FirstOrDefault();
 
-    /// <returns>Null, or an agent that tells its operator that a delayed job waits for the clocks of members.</returns>
-    public SimAgent? FindWaitingForClocks() => Cluster.Agents.FirstOrDefault(static agent => agent.Host.Serf.Jobs
-        .WithWaits(agent.Host.Serf.Jobs.ListDelayed(_name, countMax: 1), agent.Now)
-        .Exists(static job => job.WaitsFor.StartsWith("the clocks of", StringComparison.Ordinal)));
+    /// <summary>The agent's unfinished work, without the jobs that are due only after the end of the world.</summary>
+    public WorkQueueSizes TablesOf(SimAgent agent)
+    {
+        WorkQueueSizes tables = agent.Host.Serf.JobTables;
+        int postponedCount = Record.Jobs.Where(static job => job.IsPostponed).SelectMany(static job => job.Ids)
+            .Count(id => agent.Host.Serf.Jobs.Find(id) is { Phase: JobPhase.Waiting });
+        return tables with { Open = tables.Open - postponedCount };
+    }
 
     public override string? Unfinished() => Cluster.Agents
-        .Where(static agent => agent.Host.Serf.JobTables != default)
-        .Select(static agent => $"{agent} keeps {agent.Host.Serf.JobTables}").FirstOrDefault()
+        .Where(agent => TablesOf(agent) != default)
+        .Select(agent => $"{agent} keeps {TablesOf(agent)}").FirstOrDefault()
             ?? FindDelayed() ?? Checker.Unrun(counts: false);
 
     public override string? Examine() => Checker.Unrun(counts: true);
@@ -147,6 +154,7 @@ internal sealed class JobWorkload : Workload
         if (userEvent.Name == _name)
         {
             Record.NoteEvent(agent.Host, userEvent);
+            agent.Host.Require(DelayChecker.ExamineTime(Record.Find(userEvent), userEvent, agent));
             agent.Note($"knows {Record.Find(userEvent)} as {userEvent.Id}");
         }
     }
@@ -157,7 +165,7 @@ internal sealed class JobWorkload : Workload
         {
             SimJob job = Record.Find(userEvent);
             agent.Note($"takes {job}, attempt {invocation.Attempt}");
-            agent.Host.Require(DelayChecker.Give(job));
+            agent.Host.Require(DelayChecker.ExamineTime(job, userEvent, agent) ?? DelayChecker.Give(job, agent));
             _turns[invocation.Lease!] = Checker.Give(job, agent.Host);
         }
     }

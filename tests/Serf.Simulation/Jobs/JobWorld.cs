@@ -257,7 +257,7 @@ internal sealed class JobWorld
             Reconnect();
             if (operatorAt < _world.Now)
             {
-                RemoveDeadForClocks();
+                CorrectClocks();
             }
 
             if (Unfinished() is { } work)
@@ -285,20 +285,14 @@ internal sealed class JobWorld
         }
     }
 
-    // Too few right clocks remain, and the operator does what docs/jobs.md#delays says. The agent must ask for that.
-    private void RemoveDeadForClocks()
+    // The machines that remain may have mostly wrong clocks, or all of their workers may.
+    private void CorrectClocks()
     {
-        if (!_jobs.DelayChecker.LacksClocks() || _jobs.FindWaitingForClocks() is not { } agent)
+        bool hasRightWorker = Agents.Any(
+            agent => agent.Machine.ClockError == 0 && Record.Of(agent.Host).WorkerSince != Instant.Never);
+        if (!hasRightWorker || !_jobs.DelayChecker.Clocks.HasRightMajority)
         {
-            return;
-        }
-
-        foreach (Machine dead in _machines.Where(
-            static one => one is { LifeCount: > 0, Agent: null, IsDismissed: false }))
-        {
-            agent.Note($"removes {dead}");
-            (dead.HasLeft, dead.IsDismissed) = (true, true);
-            agent.Host.ForceLeave(ByteString.FromText(dead.Name), prune: false);
+            Array.ForEach(_machines, ClockFaults.Correct);
         }
     }
 
@@ -307,7 +301,7 @@ internal sealed class JobWorld
         int count = Agents.Count();
         foreach (SimAgent agent in Agents)
         {
-            WorkQueueSizes tables = agent.Host.Serf.JobTables;
+            WorkQueueSizes tables = _jobs.TablesOf(agent);
             string? work = agent.IsEnding || agent.Host.IsPaused || agent.Host.Serf.Swim.AliveCount != count ? "is not calm"
                 : agent.Handlers.IsBusy ? $"has open items: {tables}"
                 : tables != default ? $"keeps {tables}"

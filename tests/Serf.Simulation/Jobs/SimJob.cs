@@ -33,6 +33,12 @@ internal sealed class SimJob(int number, int payload, JobLife sender, Instant se
         ? ByteString.FromText(Name)
         : EventTarget.Of([], []).WithDelay(Delay).AddTo(ByteString.FromText(Name));
 
+    /// <summary>How far its send time is after the true one; null until a node has shown it.</summary>
+    public TimeSpan? TimeError { get; set; }
+
+    /// <summary>A fast clock that no majority could outvote has given it a time after the end of the world.</summary>
+    public bool IsPostponed => TimeError > TimeSpan.FromSeconds(30);
+
     /// <summary>Why its agent could not delay it; null unless that has happened.</summary>
     public string? Refusal { get; set; }
 

@@ -34,6 +34,12 @@ MAILER = """awk '{
     fflush()
 }'"""
 
+REJECTER = """awk '{
+    match($0, /"id":"[^"]*/)
+    print substr($0, RSTART + 6, RLENGTH - 6), "error 65 this is not an address"
+    fflush()
+}'"""
+
 DELAYED_COUNT = 100_000
 CLIENT_COUNT = 4
 HTTP_PORT = 7374
@@ -69,8 +75,8 @@ def count_jobs(container: str, *states: str) -> int:
     return sum(queue.get(state, 0) for queue in queues for state in states)
 
 
-def count_open(container: str) -> int:
-    return count_jobs(container, "waiting", "running", "delayed")
+def count_kept(container: str) -> int:
+    return count_jobs(container, "waiting", "running", "delayed", "failed")
 
 
 def is_full(payload_size: int) -> bool:
@@ -86,13 +92,13 @@ def fill_queue(payload_size: int) -> int:
     podman("exec", "--detach", "sender", "sh", "-c",
            f"base64 -w {payload_size} /dev/urandom | serf event -stdin mail")
     wait_for("the sender is refused", lambda: is_full(payload_size), seconds=TRANSFER_SECONDS, interval=1)
-    count = count_open("sender")
+    count = count_kept("sender")
     check(count * (payload_size + JOB_OVERHEAD) >= QUEUE_SIZE_MIN, f"the sender is refused after only {count} jobs")
     return count
 
 
 def check_holds(count: int, when: str) -> None:
-    wait_for(f"the sidecar has {count} jobs {when}", lambda: count_open("sidecar") == count,
+    wait_for(f"the sidecar has {count} jobs {when}", lambda: count_kept("sidecar") == count,
              seconds=TRANSFER_SECONDS, interval=1)
     configure("sender", "v1", "1 of 1 nodes succeeded")
     kibibytes, = re.findall(r"VmHWM:\s*(\d+)", podman("exec", "sidecar", "cat", "/proc/1/status"))
@@ -169,11 +175,22 @@ def many_retries() -> None:
     """The jobs that await a retry do not keep the memory of those that have succeeded around them."""
     with sender_and_sidecar(f"-event-worker=one:mail,retries:20,prefetch:32={MAILER}") as disk:
         podman("exec", "sender", "sh", "-c", f"{MAILS} | serf event -stdin mail")
-        wait_for("only retries are left", lambda: count_open("sender") <= DEFERRED_COUNT, seconds=TRANSFER_SECONDS)
+        wait_for("only retries are left", lambda: count_kept("sender") <= DEFERRED_COUNT, seconds=TRANSFER_SECONDS)
         podman("exec", "sender", "serf", "queue", "-drain", "-wait")
-        count = count_open("sender")
+        count = count_kept("sender")
         check(count >= DEFERRED_COUNT / 2, f"only {count} jobs await a retry")
         check_holds(count, "that await a retry")
+
+        crash_and_restart(disk / "first")
+        check_holds(count, "after a restart")
+
+
+def many_failures() -> None:
+    """Failed jobs fill the whole room of a queue, and none is dropped."""
+    with sender_and_sidecar(f"-event-worker=one:mail,fatal:65,prefetch:32={REJECTER}") as disk:
+        count = fill_queue(payload_size=60)
+        wait_for("all jobs have failed", lambda: count_jobs("sidecar", "failed") == count, seconds=TRANSFER_SECONDS)
+        check_holds(count, "that have failed")
 
         crash_and_restart(disk / "first")
         check_holds(count, "after a restart")
@@ -205,4 +222,4 @@ def many_delays() -> None:
         check(count_jobs("sidecar", "delayed") == DELAYED_COUNT, "the sidecar takes some jobs for due")
 
 
-TESTS = [full_queue, full_queue_2kb, full_queue_8kb, many_retries, many_delays]
+TESTS = [full_queue, full_queue_2kb, full_queue_8kb, many_retries, many_failures, many_delays]

@@ -167,9 +167,6 @@ internal sealed class ClusterMember(ByteString name)
     /// <summary>The last coordinate that was accepted from the member; null before any.</summary>
     public Coordinate? Coordinate { get; set; }
 
-    /// <summary>Null until it has told its time. See <see cref="ClusterClock"/>.</summary>
-    public ClockReading? Clock { get; set; }
-
     /// <summary>An immutable copy, for events and lists.</summary>
     public MemberInfo Info => _info ??= new(Name, Address, Tags, Status, Versions)
     {

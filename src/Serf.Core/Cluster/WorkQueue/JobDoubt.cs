@@ -1,4 +1,5 @@
 using System;
+using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 
@@ -15,6 +16,12 @@ internal static class JobDoubt
 
     public static bool Exists(Job job, NodeContext node, Instant now)
     {
+        // The clock may have jumped since it opened the job, or members may have come that outvote it.
+        if (DelayedJobs.MayHave(job, job.State) && (!IsClockConfirmed(node, now) || job.DueAt > node.WallTime))
+        {
+            return true;
+        }
+
         if (!job.IsSigned && job.ExpiresAt == long.MaxValue)
         {
             return false;
@@ -30,10 +37,10 @@ internal static class JobDoubt
             lifetime = TimeSpan.FromMilliseconds(validity.Until - signature.SignedAt);
         }
 
-        // A node that has delayed jobs knows the cluster's time, so it need not guess.
+        // A node that has delayed jobs compares its clock, so it need not guess.
         if (job.HasDelay && wallTime > validity.Until)
         {
-            return node.Observer.Clock.EarliestTime(now) <= validity.Until;
+            return !IsClockConfirmed(node, now);
         }
 
         if (!validity.IsEndInDoubtAt(wallTime))
@@ -53,7 +60,14 @@ internal static class JobDoubt
     public static TimeSpan AgeOf(Job job, NodeContext node, Instant now)
     {
         bool isDoubtOver = job.LateSince != Instant.Never;
-        Instant since = job.HasDelay ? node.Observer.Clock.InstantOf(job.DueAt, now) : job.CameAt;
-        return isDoubtOver || since == Instant.LongAgo ? TimeSpan.MaxValue : now - since;
+        if (job.HasDelay && !isDoubtOver)
+        {
+            return IsClockConfirmed(node, now) ? JobDelays.TimeSinceDue(job, node) : TimeSpan.Zero;
+        }
+
+        return isDoubtOver || job.CameAt == Instant.LongAgo ? TimeSpan.MaxValue : now - job.CameAt;
     }
+
+    private static bool IsClockConfirmed(NodeContext node, Instant now) =>
+        node.Observer.Clocks.Compare(now, out _) == ClockVerdict.Confirmed;
 }

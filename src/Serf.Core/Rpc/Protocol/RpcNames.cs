@@ -1,3 +1,4 @@
+using Serf.Cluster;
 using Serf.Cluster.Queries;
 
 namespace Serf.Rpc.Protocol;
@@ -42,7 +43,7 @@ internal static class RpcNames
     public const string ReservedQueryName = "Queries cannot contain the '_serf_' prefix";
     public const string NoSuchHandler = "no handler has this command";
     public const string ChainBroken = "event queue is full: the previous event was refused";
-    public const string RefusedByAll = "every node would refuse it: ";
+    public const string RefusedByAll = EventRejection.RefusedByAllPrefix;
 
     /// <summary>The way to send without a key. It follows the advice to sign.</summary>
     public const string OpenNameAdvice = "Or let any member send this name, with 'serf init -allow-unsigned=NAME' on "

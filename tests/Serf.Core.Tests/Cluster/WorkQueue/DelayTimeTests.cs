@@ -10,12 +10,10 @@ using static Serf.Core.Tests.Cluster.WorkQueue.DelayScenario;
 
 namespace Serf.Core.Tests.Cluster.WorkQueue;
 
-/// <summary>A delayed job runs at its time, whatever happens to nodes and clocks (<c>docs/protocol/queue.md#delays</c>).</summary>
+/// <summary>A delayed job runs at its time, whatever happens to nodes (<c>docs/protocol/queue.md#delays</c>).</summary>
 public sealed class DelayTimeTests
 {
     private readonly DelayScenario _mail = new();
-
-    public static TheoryData<int, int> WrongClocks => new() { { 0, 1 }, { 0, -1 }, { 1, 1 }, { 1, -1 }, { 2, 1 }, { 2, -1 } };
 
     [Fact]
     public void Jobs_run_in_the_order_of_their_times_and_hold_up_no_other()
@@ -38,31 +36,6 @@ public sealed class DelayTimeTests
         _mail.AssertPunctual(job);
     }
 
-    [Theory]
-    [MemberData(nameof(WrongClocks))]
-    public void One_wrong_clock_changes_nothing(int slot, int hoursAhead)
-    {
-        _mail.Cluster.Machines[slot].ClockError = hoursAhead * Hour;
-        _mail.Form();
-
-        _mail.AssertPunctual(_mail.Send(20));
-    }
-
-    [Theory]
-    [MemberData(nameof(WrongClocks))]
-    public void A_clock_that_jumps_around_the_sending_changes_nothing(int slot, int hoursAhead)
-    {
-        Machine wrong = _mail.Cluster.Machines[slot];
-        _mail.Form();
-
-        wrong.ClockError = hoursAhead * Hour;
-        SentJob job = _mail.Send(20);
-        _mail.Run(5);
-        wrong.ClockError = -hoursAhead * Hour;
-
-        _mail.AssertPunctual(job);
-    }
-
     // After a jump of its clock, a sender must claim its own jobs. It becomes free just after its grant was lost.
     [Fact]
     public void A_sender_whose_clock_has_jumped_does_not_claim_a_job_that_it_has_granted()
@@ -79,23 +52,6 @@ public sealed class DelayTimeTests
         _mail.Sender.ClockError = Hour;
 
         _mail.AssertPunctual(job, slack: 0.5);
-    }
-
-    [Theory]
-    [MemberData(nameof(WrongClocks))]
-    public void A_restart_of_all_nodes_changes_nothing_although_one_clock_is_set(int slot, int hoursAhead)
-    {
-        Machine wrong = _mail.Cluster.Machines[slot];
-        wrong.ClockError = -hoursAhead * Hour;
-        _mail.Form();
-        SentJob job = _mail.Send(60);
-
-        _mail.KillAll();
-        _mail.Run(20);
-        wrong.ClockError = hoursAhead * Hour;
-        _mail.StartAll();
-
-        _mail.AssertPunctual(job);
     }
 
     [Fact]
@@ -123,7 +79,7 @@ public sealed class DelayTimeTests
         {
             Machine next = _mail.Cluster.Add();
             next.Handlers.AddRange(machine.Handlers);
-            next.ClockError = machine == _mail.Worker ? Hour : 0;
+            next.ClockError = machine == _mail.Third ? Hour : 0;
             _mail.Cluster.Start(next);
             _mail.Run(20);
             Retire(machine);
@@ -133,152 +89,44 @@ public sealed class DelayTimeTests
     }
 
     [Fact]
-    public void A_new_sender_with_a_slow_clock_reads_the_others_before_it_sends()
-    {
-        _mail.Form();
-        Machine sidecar = _mail.Cluster.Add();
-        sidecar.ClockError = -Hour;
-        _mail.Cluster.Start(sidecar);
-
-        _mail.AssertPunctual(_mail.Send(_mail.Order(20), sidecar), slack: 2);
-    }
-
-    [Theory]
-    [InlineData(0)]
-    [InlineData(1)]
-    public void A_worker_that_is_cut_off_keeps_the_time(int hoursAhead)
+    public void A_worker_that_is_cut_off_keeps_the_time()
     {
         _mail.Form();
         SentJob job = _mail.Send(150);
         _mail.Run(1);
 
         _mail.Cluster.Isolate([_mail.Worker.Slot], seconds: 300);
-        _mail.Run(10);
-        _mail.Worker.ClockError = hoursAhead * Hour;
 
         _mail.AssertPunctual(job);
     }
 
     [Fact]
-    public void A_worker_that_restarts_alone_trusts_only_its_uptime_and_says_so()
+    public void A_worker_that_restarts_alone_keeps_the_time()
     {
-        List<string> lines = [];
         _mail.Form();
         SentJob job = _mail.Send(120);
         _mail.KillAll();
-        _mail.Cluster.World.Log = (_, _, line) => lines.Add(line);
 
-        _mail.Worker.ClockError = Hour;
         _mail.Cluster.Start(_mail.Worker);
-        _mail.Run(100);
-
-        IJobQueues queues = _mail.Worker.Agent!.Host.Serf.Jobs;
-        Assert.Equal("the clocks of 2 members", queues.WithWaits(queues.ListDelayed(Queue, 1), _mail.Now)[0].WaitsFor);
-        Assert.Single(lines, static line => line.Contains("delayed jobs may be late", StringComparison.Ordinal));
-        _mail.AssertPunctual(job, slack: 12);
-    }
-
-    [Fact]
-    public void A_sender_that_restarts_alone_refuses_until_a_member_is_back()
-    {
-        _mail.Form();
-        _mail.KillAll();
-        _mail.Sender.ClockError = -Hour;
-        _mail.Cluster.Start(_mail.Sender);
-        _mail.Run(70);
-
-        Assert.Equal(EventRejectionKind.Overload, _mail.TrySend(_mail.Order(20)).Rejection?.Kind);
-
-        _mail.StartAll();
-        _mail.Run(10);
-        _mail.AssertPunctual(_mail.Send(20));
-    }
-
-    [Theory]
-    [InlineData(1)]
-    [InlineData(-1)]
-    public void Two_nodes_whose_clocks_disagree_warn_and_are_never_early(int hoursAhead)
-    {
-        _mail.Worker.ClockError = hoursAhead * Hour;
-        _mail.Cluster.Form(2);
-        _mail.Run(5);
-
-        SentJob job = _mail.Send(20);
-        _mail.Run(5);
-        _mail.Worker.ClockError = 0;
-        _mail.Run(20);
-
-        Assert.Contains("clocks disagree, so the job may be 1h0m0s late", job.Receipt.Warning);
-        Assert.Equal(hoursAhead < 0 ? [20] : [], _mail.StartsOf(job).Select(Math.Floor));
-        Assert.Null(_mail.Send(20).Receipt.Warning);
-    }
-
-    [Fact]
-    public void A_job_is_as_late_as_its_sender_was_told_while_the_clocks_stay_tied()
-    {
-        _mail.Worker.ClockError = 30_000;
-        _mail.Cluster.Form(2);
-        _mail.Run(5);
-
-        SentJob job = _mail.Send(20);
-        _mail.Run(55);
-
-        Assert.Contains("may be 30s late", job.Receipt.Warning);
-        Assert.InRange(Assert.Single(_mail.StartsOf(job)), 49, 51);
-    }
-
-    [Theory]
-    [InlineData(1)]
-    [InlineData(-1)]
-    public void A_worker_that_was_outvoted_keeps_the_time_when_the_others_have_retired(int hoursAhead)
-    {
-        _mail.Worker.ClockError = hoursAhead * Hour;
-        _mail.Form();
-        SentJob job = _mail.Send(60);
-
-        Retire(_mail.Sender);
-        Retire(_mail.Third);
 
         _mail.AssertPunctual(job);
-        _mail.AssertPunctual(_mail.Send(_mail.Order(10), _mail.Worker));
-        _mail.Worker.ClockError = 0;
-        _mail.AssertPunctual(_mail.Send(_mail.Order(10), _mail.Worker));
-    }
-
-    [Theory]
-    [InlineData(20)]
-    [InlineData(400)]
-    public void A_fast_worker_that_restarts_before_the_other_of_two_nodes_is_not_early(int secondsAlone)
-    {
-        _mail.Cluster.Form(2);
-        _mail.Run(5);
-        SentJob job = _mail.Send(300);
-        _mail.Worker.ClockError = Hour;
-        _mail.Run(5);
-        _mail.Send(3);
-        _mail.KillAll();
-
-        _mail.Cluster.Start(_mail.Worker);
-        _mail.Run(secondsAlone);
-        _mail.Cluster.Start(_mail.Sender);
-
-        _mail.AssertPunctual(job, slack: 15);
+        _mail.AssertPunctual(_mail.Send(_mail.Order(5), _mail.Worker));
     }
 
     [Fact]
-    public void The_survivor_of_two_nodes_trusts_its_clock_ten_minutes_after_a_restart()
+    public void Two_nodes_that_restart_after_most_were_shut_down_keep_the_time()
     {
-        _mail.Cluster.Form(2);
-        _mail.Run(5);
-        SentJob job = _mail.Send(3600);
+        _mail.Cluster.Add();
+        _mail.Cluster.Add();
+        _mail.Form();
+        SentJob job = _mail.Send(100);
         _mail.KillAll();
 
-        _mail.Worker.Skew += Hour;
+        _mail.Cluster.Start(_mail.Sender);
         _mail.Cluster.Start(_mail.Worker);
-        Instant startedAt = _mail.Now;
-        _mail.Run(605);
 
-        Assert.InRange(Assert.Single(_mail.StartsOf(job)) - (startedAt - job.CalledAt).TotalSeconds, 599, 602);
+        _mail.AssertPunctual(job);
+        _mail.AssertPunctual(_mail.Send(5));
     }
 
     [Fact]

@@ -1,0 +1,96 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Cluster.Signing;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Events;
+
+/// <summary>
+/// Refuses a signed event that only this node's wrong clock accepts (<c>docs/protocol/queue.md#wrong-clocks</c>). After
+/// a start or a jump, the event waits until the clocks are compared, and all later ones wait behind it.
+/// </summary>
+/// <param name="refusalOf">Returns null, or why the members would refuse the event with this wire name.</param>
+/// <param name="send">Gets all other events.</param>
+internal sealed class SignedSender(
+    NodeContext node, Func<ByteString, Instant, string?> refusalOf,
+    Action<EventOrder, Action<EventReceipt, EventRejection?>, Instant> send)
+    : NodePart(node)
+{
+    // Members answer much sooner, unless they are cut off. The event is sent then, and reaches them later.
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(10);
+
+    private readonly Queue<(EventOrder Order, Action<EventReceipt, EventRejection?> OnCompleted)> _postponed = new();
+
+    // One wait serves all events, so members that never answer do not delay each of them.
+    private Instant _unknownSince = Instant.Never;
+    private bool _isClosed;
+
+    /// <inheritdoc cref="SerfNode.Send"/>
+    public void Send(in EventOrder order, Action<EventReceipt, EventRejection?> onCompleted, Instant now)
+    {
+        if (_postponed.Count == 0 && !IsSigned(order))
+        {
+            send(order, onCompleted, now);
+            return;
+        }
+
+        if (_postponed.Count >= Limits.StoreWaitingCountMax)
+        {
+            onCompleted(
+                default, new(EventRejectionKind.Overload, "event queue is full: the clocks are being compared"));
+            return;
+        }
+
+        _postponed.Enqueue((order, onCompleted));
+        Advance(now);
+    }
+
+    /// <summary>Ends the wait, so that no sender waits for a stopped agent.</summary>
+    public void Close(Instant now)
+    {
+        _isClosed = true;
+        Advance(now);
+    }
+
+    public override void Advance(Instant now)
+    {
+        if (_postponed.Count > 0 && AwaitsClocks(now))
+        {
+            DueAt = now + _interval;
+            return;
+        }
+
+        DueAt = Instant.Never;
+        while (_postponed.TryDequeue(out (EventOrder Order, Action<EventReceipt, EventRejection?> OnCompleted) call))
+        {
+            if (refusalOf(call.Order.WireName, now) is { } refusal)
+            {
+                call.OnCompleted(default, new(EventRejectionKind.Invalid, EventRejection.RefusedByAllPrefix + refusal));
+            }
+            else
+            {
+                send(call.Order, call.OnCompleted, now);
+            }
+        }
+    }
+
+    private static bool IsSigned(in EventOrder order)
+    {
+        _ = Signature.TakeFrom(order.WireName, out Signature? signature);
+        return signature is not null;
+    }
+
+    private bool AwaitsClocks(Instant now)
+    {
+        if (_isClosed || Node.Observer.Clocks.Compare(now, out _) != ClockVerdict.Unknown)
+        {
+            _unknownSince = Instant.Never;
+            return false;
+        }
+
+        _unknownSince = Instant.Min(_unknownSince, now);
+        return now < _unknownSince + _timeout;
+    }
+}
