@@ -50,6 +50,11 @@ internal sealed record SerfOptions
 
     public TimeSpan ReconnectTimeout { get; init; } = TimeSpan.FromHours(24);
 
+    /// <summary>
+    /// A lasting member is missed until somebody removes it. <see cref="ReconnectTimeout"/> only ends the waits for it.
+    /// </summary>
+    public bool MissesServers { get; init; }
+
     public TimeSpan TombstoneTimeout { get; init; } = TimeSpan.FromHours(24);
 
     /// <summary>A member that fails and is back within this time is counted as flapping.</summary>

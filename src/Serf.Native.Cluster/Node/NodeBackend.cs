@@ -189,7 +189,7 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
     private bool TryPublish(Call call, OutgoingEvent outgoing, Instant now)
     {
         if (outgoing.Target is { } target
-            && target.Check(Runner.Node.MembersOfCluster(now), out bool lacksMember) is { } error)
+            && target.Check(Runner.Node.MembersWithOverdue(now), out bool lacksMember) is { } error)
         {
             call.End(
                 lacksMember ? new ArgumentException(error) : new ClusterException(ClusterError.Unsupported, error));

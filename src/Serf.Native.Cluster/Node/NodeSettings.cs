@@ -65,6 +65,7 @@ internal sealed class NodeSettings
             Tags = TagsError(tags, lifetime) is { } invalid ? throw invalid : Marked(tags, lifetime),
             Lifetime = lifetime,
             RejoinsAfterLeave = lifetime == NodeLifetime.Lasting,
+            MissesServers = true,
             CoalescePeriod = TimeSpan.Zero,
             EventHandoverTimeout = NodeRunner.EventHandoverTimeout,
             UserEventSizeMax = options.EventSizeLimit,

@@ -43,7 +43,7 @@ internal sealed class MemoryApi(MemoryHost host, SerfNode node, MemoryHandlers h
 
     public IReadOnlyList<MemberInfo> Members() => node.Members();
 
-    public IReadOnlyList<MemberInfo> MembersOfCluster() => node.MembersOfCluster(host.Now);
+    public IReadOnlyList<MemberInfo> MembersOfCluster() => node.MembersWithOverdue(host.Now);
 
     // A client knows an agent of Serf.Native by its runtime.
     public IReadOnlyList<KeyValuePair<string, Tags>> Stats() =>

@@ -97,6 +97,10 @@ internal sealed class Machine
     /// <summary>After this time the node reaps a failed member.</summary>
     public TimeSpan ReapTime { get; set; } = new SerfOptions().ReconnectTimeout;
 
+    /// <inheritdoc cref="SerfOptions.MissesServers"/>
+    /// <remarks>As in the agent, a time of its own turns that off, unless this is set too.</remarks>
+    public bool? MissesServers { get; set; }
+
     /// <summary>If set, it replaces the times for which the node remembers left and reaped members.</summary>
     public TimeSpan? MemoryTime { get; set; }
 

@@ -261,6 +261,7 @@ internal sealed class SimAgent : IHandlerLinkHost
         AnnouncedRelease = Machine.AnnouncedRelease,
         ExpectsPeers = _expectsPeers,
         ReconnectTimeout = Machine.ReapTime,
+        MissesServers = Machine.MissesServers ?? Machine.ReapTime == new SerfOptions().ReconnectTimeout,
         TombstoneTimeout = Machine.MemoryTime ?? options.TombstoneTimeout,
         LostPeerTimeout = Machine.MemoryTime ?? options.LostPeerTimeout,
         UserEventSizeMax = Machine.EventSizeMax ?? options.UserEventSizeMax,

@@ -13,7 +13,7 @@ internal enum Presence : byte
     /// <summary>It has failed, or has stopped without being retired.</summary>
     Expected,
 
-    /// <summary>It is retired, removed or short-lived, has been absent for too long, or is unknown.</summary>
+    /// <summary>It is retired, removed or short-lived, has been absent for too long to wait, or is unknown.</summary>
     Gone,
 }
 
@@ -135,6 +135,39 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
         return names.FindAll(name => members.Find(name.Span) is null && IsUnseenExpected(name, now));
     }
 
+    /// <summary>
+    /// The servers that have been absent for so long that no job, vote or deploy waits for them, and that nobody has
+    /// removed. For all of those they are <see cref="Presence.Gone"/>. But people must still hear of them.
+    /// </summary>
+    public List<ByteString> Overdue(Instant now) =>
+        Intents.UnverifiedMembers(Instant.Never).FindAll(name => IsOverdue(name, now));
+
+    /// <inheritdoc cref="Overdue"/>
+    public bool IsOverdue(ByteString name, Instant now) => StaysUntilRemoved(Intents.LifetimeOf(name))
+        && Intents.TryGet(name, IntentKind.Join, out _) && !IsRetired(name) && !IsUnseenExpected(name, now);
+
+    public bool StaysUntilRemoved(NodeLifetime lifetime) =>
+        node.Options.MissesServers && lifetime == NodeLifetime.Lasting;
+
+    /// <summary>The member has just left the table, and is <see cref="Overdue"/> from now on.</summary>
+    public void KeepMissing(ClusterMember member, Instant now)
+    {
+        _ = Intents.Offer(member.Name.Span, IntentKind.Join, member.StatusTime, now);
+        Intents.Describe(member.Name.Span, GoneMember.Of(member), member.LeaveTime);
+    }
+
+    /// <returns>Null unless the node is a server whose <c>member-reap</c> event is due at its removal.</returns>
+    public MemberInfo? Unreaped(ByteString name, Instant now)
+    {
+        // A peer may have seen it later than this node has, so that it is not overdue at present.
+        if (Lost.Find(name.Span) is { Status: not MemberStatus.None } former && StaysUntilRemoved(former.Lifetime))
+        {
+            return former.Info;
+        }
+
+        return IsOverdue(name, now) ? InfoOf(name, now) : null;
+    }
+
     /// <summary>Nodes that peers list as left, and that this node has not seen alive.</summary>
     public List<ByteString> UnseenLeft() => Intents.Left().FindAll(name => members.Find(name.Span) is null);
 
@@ -167,27 +200,36 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
     {
         GoneMember? gone = Intents.Gone(name);
         bool hasStopped = gone is { HasStopped: true };
-        NodeAddress address = Lost.Find(name.Span)?.Address ?? default;
+        ClusterMember? lost = Lost.Find(name.Span);
+        NodeAddress address = lost?.Address ?? default;
+        string failure = lost is { Reason.Length: > 0 } ? lost.Reason : "failed before the start of this agent";
         MemberStatus status = hasStopped ? MemberStatus.Left : MemberStatus.Failed;
         return new MemberInfo(name, address, gone?.Tags ?? Tags.Empty, status, default)
         {
             Since = Intents.GoneSince(name) is { } since ? WallTimeOf(since, now) : 0,
-            Reason = hasStopped ? ClusterMember.StoppedReason : "failed before the start of this agent",
+            Reason = hasStopped ? ClusterMember.StoppedReason : failure,
             HasUnknownTags = gone is null,
             Lifetime = Intents.LifetimeOf(name),
             Signers = gone?.Signers ?? default,
-            IsExpected = IsUnseenExpected(name, now),
+            IsExpected = IsMissed(name, now),
+            IsOverdue = IsOverdue(name, now),
         };
     }
 
-    /// <summary>Those of <see cref="Unseen"/> that <c>serf members</c> shows beside the member list.</summary>
+    /// <summary>The unseen and overdue nodes that <c>serf members</c> shows beside the member list.</summary>
     public List<ByteString> Listed(Instant now) =>
-        Intents.UnverifiedMembers(now + -RecentIntents.JoinTime).FindAll(name => IsListed(name, now));
+    [
+        .. Intents.UnverifiedMembers(now + -RecentIntents.JoinTime).FindAll(name => IsListed(name, now)),
+        .. Overdue(now),
+    ];
 
-    /// <summary>Those of <see cref="Unseen"/> that this node tells its peers of, who may not know them.</summary>
+    /// <summary>The unseen and overdue nodes that this node tells its peers of, who may not know them.</summary>
     public List<ByteString> Described(Instant now) =>
-        Unseen(now).FindAll(name => Intents.Gone(name) is { Lifetime: not NodeLifetime.Ephemeral }
-            && !Intents.IsGoneLongerThan(name, node.Options.ReconnectTimeout, now));
+    [
+        .. Unseen(now).FindAll(name => Intents.Gone(name) is { Lifetime: not NodeLifetime.Ephemeral }
+            && !Intents.IsGoneLongerThan(name, node.Options.ReconnectTimeout, now)),
+        .. Overdue(now).FindAll(name => Intents.Gone(name) is not null),
+    ];
 
     /// <summary>Before the start: the peer was alive or stopped at the end of the last run.</summary>
     public void ExpectLastPeer(ByteString name)
@@ -238,7 +280,7 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
     public void LookFor(GoneMember.Report report, Instant now)
     {
         ByteString name = report.Name;
-        if (report.Address.IsNone || report.Gone.Lifetime != NodeLifetime.Lasting || !IsUnseenExpected(name, now))
+        if (report.Address.IsNone || report.Gone.Lifetime != NodeLifetime.Lasting || !IsMissed(name, now))
         {
             return;
         }
@@ -290,7 +332,8 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
     public void Expire(Instant now)
     {
         // Other nodes remember a failed member for this long.
-        Intents.Expire(now, node.Options.RecentIntentTimeout, node.Options.ReconnectTimeout);
+        SerfOptions options = node.Options;
+        Intents.Expire(now, options.RecentIntentTimeout, options.ReconnectTimeout, keepsLasting: options.MissesServers);
         Removals.Expire(now);
         _formerlyLost.Clear();
         if (now - _startedAt > node.Options.ReconnectTimeout)
@@ -309,7 +352,8 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
             ClusterMember peer = Lost.All[index];
             TimeSpan timeout = node.Options.ReconnectTimeout
                 + (peer.Lifetime == NodeLifetime.Ephemeral ? EphemeralTimeout : node.Options.LostPeerTimeout);
-            if (now - Instant.Min(peer.LeaveTime, now) > timeout && now - _startedAt > EphemeralTimeout)
+            bool isOver = now - Instant.Min(peer.LeaveTime, now) > timeout && now - _startedAt > EphemeralTimeout;
+            if (isOver && !IsOverdue(peer.Name, now))
             {
                 Dismiss(peer.Name);
             }
@@ -329,6 +373,8 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
         Invariant.Holds(FormerNames.Count <= FormerNameCountMax && !FormerNames.Contains(node.Name));
         Invariant.Holds(!_lastPeers.Contains(node.Name), "a node does not wait for itself");
     }
+
+    private bool IsMissed(ByteString name, Instant now) => IsUnseenExpected(name, now) || IsOverdue(name, now);
 
     private bool IsListed(ByteString name, Instant now)
     {

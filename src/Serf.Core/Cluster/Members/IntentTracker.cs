@@ -188,6 +188,7 @@ internal sealed class IntentTracker(
         }
 
         bool isRemoval = intent.IsFinal && Removes(name, intent.LamportTime, intent.Prune);
+        MemberInfo? overdue = isRemoval ? absent.Unreaped(name, now) : null;
         bool isNew = IsNew(IntentKind.Leave, intent.Node, intent.LamportTime, now, out ClusterMember? record);
         if (isRemoval && intent.LamportTime < clock.Time)
         {
@@ -206,6 +207,11 @@ internal sealed class IntentTracker(
             if (record is not { Status: MemberStatus.Alive or MemberStatus.Leaving })
             {
                 absent.Dismiss(name);
+            }
+
+            if (overdue is not null)
+            {
+                membership.ReapOverdue(overdue, now);
             }
         }
 
@@ -273,7 +279,12 @@ internal sealed class IntentTracker(
         bool wasKnown = absent.DescriptionOf(report.Name) is not null;
         absent.Intents.Describe(report.Name.Span, report.Gone, report.Since);
         absent.LookFor(report, now);
-        if (!wasKnown && members.Find(report.Name.Span) is null && absent.Of(report.Name, now) == Presence.Expected)
+        if (wasKnown || members.Find(report.Name.Span) is not null)
+        {
+            return;
+        }
+
+        if (absent.Of(report.Name, now) == Presence.Expected || absent.IsOverdue(report.Name, now))
         {
             persisted.Record();
         }

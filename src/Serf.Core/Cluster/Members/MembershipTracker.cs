@@ -205,6 +205,19 @@ internal sealed class MembershipTracker(
         record.ReturnsSince = record.Status == MemberStatus.Left ? now : Instant.Never;
     }
 
+    /// <summary>Somebody has removed a server that the table lacks, and that the application has not seen go.</summary>
+    public void ReapOverdue(MemberInfo server, Instant now)
+    {
+        MemberInfo left = server with { Status = MemberStatus.Left, IsExpected = false, IsOverdue = false };
+        if (server.Status == MemberStatus.Failed)
+        {
+            dispatcher.TellApplication(SerfEventKind.MemberLeave, left, now);
+        }
+
+        Node.Log.Write(LogLevel.Info, $"serf: EventMemberReap (forced): {server.Name} {server.Address.IpText()}");
+        dispatcher.TellApplication(SerfEventKind.MemberReap, left, now);
+    }
+
     public override void Advance(Instant now)
     {
         if (_pruneAt <= now)
@@ -328,13 +341,32 @@ internal sealed class MembershipTracker(
                 continue;
             }
 
-            Node.Log.Write(LogLevel.Info, $"serf: EventMemberReap: {record.Name}");
-            Erase(record, now);
+            if (record.IsExpected && absent.StaysUntilRemoved(record.Lifetime))
+            {
+                StopWaitingFor(record, now);
+            }
+            else
+            {
+                Node.Log.Write(LogLevel.Info, $"serf: EventMemberReap: {record.Name}");
+                Erase(record, now);
+            }
+
             if (record.Status == MemberStatus.Failed || record.HasStopped)
             {
                 absent.Lost.Add(record, Node.Swim.Address);
             }
         }
+    }
+
+    // For the parts of this node, it is reaped like any other member. Only the application is not told.
+    private void StopWaitingFor(ClusterMember record, Instant now)
+    {
+        Node.Log.Write(
+            LogLevel.Warn, $"serf: {record.Name} is still missing. If it is gone for good, run 'serf force-leave'");
+        members.Remove(record);
+        Node.Observer.OnMemberGone(record.Name, now);
+        Node.Observer.OnMemberEvent(SerfEventKind.MemberReap, record, now);
+        absent.KeepMissing(record, now);
     }
 
     private void Erase(ClusterMember record, Instant now)

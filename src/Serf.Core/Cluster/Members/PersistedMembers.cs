@@ -194,7 +194,8 @@ internal sealed class PersistedMembers(
     {
         Instant since = now + -absence;
         absent.RecallAbsence(entry.Name, entry.Gone.Lifetime, now);
-        bool hasExpired = absence > Node.Options.ReconnectTimeout && !entry.IsLastPeer;
+        bool hasExpired = absence > Node.Options.ReconnectTimeout && !entry.IsLastPeer
+            && !absent.StaysUntilRemoved(entry.Gone.Lifetime);
         if (entry.Name == Node.Name || hasExpired)
         {
             return;
@@ -234,14 +235,15 @@ internal sealed class PersistedMembers(
             }
         }
 
-        foreach (ByteString name in absent.Unseen(now))
+        foreach (ByteString name in absent.Unseen(now).Concat(absent.Overdue(now)))
         {
             Instant? goneSince = absent.DescriptionOf(name) is null ? now : absent.Intents.GoneSince(name);
             if (absent.LastDescriptionOf(name) is { } gone && goneSince is { } since)
             {
                 _ = absent.Intents.TryGet(name, IntentKind.Join, out ulong time);
                 long at = TimeInFile(since, writtenAt, now);
-                entries.Add(new Entry(name, gone, at, time, gone.HasStopped || absent.IsLastPeer(name)));
+                bool isAwaited = absent.IsLastPeer(name) || (gone.HasStopped && !absent.IsOverdue(name, now));
+                entries.Add(new Entry(name, gone, at, time, isAwaited));
             }
         }
 

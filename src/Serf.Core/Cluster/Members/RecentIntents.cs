@@ -164,14 +164,16 @@ internal sealed class RecentIntents(int countMax)
 
     /// <summary>Drops intents that arrived more than <paramref name="timeout"/> ago.</summary>
     /// <param name="unverifiedTimeout">The time for <see cref="UnverifiedMembers"/>; null for the same.</param>
-    public void Expire(Instant now, TimeSpan timeout, TimeSpan? unverifiedTimeout = null)
+    /// <param name="keepsLasting">The lasting ones among those stay.</param>
+    public void Expire(Instant now, TimeSpan timeout, TimeSpan? unverifiedTimeout = null, bool keepsLasting = false)
     {
         LinkedListNode<Intent>? next = _byArrival.First;
         while (next is { } intent && now - intent.Value.Arrival > timeout)
         {
             next = intent.Next;
-            if (intent.Value.Kind == IntentKind.Leave
-                || now - intent.Value.Arrival > (unverifiedTimeout ?? timeout))
+            bool isOld = now - intent.Value.Arrival > (unverifiedTimeout ?? timeout);
+            bool stays = keepsLasting && intent.Value.Lifetime == NodeLifetime.Lasting;
+            if (intent.Value.Kind == IntentKind.Leave || (isOld && !stays))
             {
                 Forget(intent);
             }

@@ -18,6 +18,9 @@ internal sealed class Removals(NodeContext node)
     // Ten years, in seconds. The difference of two instants must not overflow.
     private const ulong AgeMax = 10UL * 365 * 24 * 3600;
 
+    // Well below the highest age that peers and the file can have.
+    private static readonly TimeSpan _serverTimeout = TimeSpan.FromDays(5 * 365);
+
     private readonly List<Removal> _all = [];
 
     // Each intent about an unknown name searches here.
@@ -157,8 +160,17 @@ internal sealed class Removals(NodeContext node)
         Invariant.Holds(_sums.Differing(sums.All) == 0, "the sums are those of the removals");
     }
 
-    // By then no peer lists the node any more, or it learns from the uptime that its entry is too old.
-    private bool IsExpired(TimeSpan age) => age > node.Options.ReconnectTimeout && age > node.Options.TombstoneTimeout;
+    private bool IsExpired(TimeSpan age)
+    {
+        // A peer that has been away may still list the server, and would make all members miss it again.
+        if (node.Options.MissesServers)
+        {
+            return age > _serverTimeout;
+        }
+
+        // By then no peer lists the node any more, or it learns from the uptime that its entry is too old.
+        return age > node.Options.ReconnectTimeout && age > node.Options.TombstoneTimeout;
+    }
 
     private Removal? Find(ReadOnlySpan<byte> name) =>
         _byName.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out Removal? removal) ? removal : null;

@@ -88,7 +88,7 @@ internal interface IClientAgent
     /// <summary>Ordered by name.</summary>
     IReadOnlyList<MemberInfo> Members();
 
-    /// <inheritdoc cref="SerfNode.MembersOfCluster"/>
+    /// <inheritdoc cref="SerfNode.MembersWithOverdue"/>
     IReadOnlyList<MemberInfo> MembersOfCluster() => Members();
 
     /// <inheritdoc cref="SerfNode.PrunedMembers"/>

@@ -223,6 +223,7 @@ internal sealed record AgentOptions
         BroadcastTimeout = Get(Settings.BroadcastTimeout),
         ReconnectInterval = Get(Settings.ReconnectInterval),
         ReconnectTimeout = Get(Settings.ReconnectTimeout),
+        MissesServers = !Config.Has(Settings.ReconnectTimeout),
 
         // With a short timeout, the usual interval would be a large part of the wait.
         ReapInterval = TimeSpan.FromTicks(Math.Clamp(

@@ -537,7 +537,8 @@ internal static class Settings
     {
         Default = TimeSpan.FromHours(24),
         Help = "How long a failed or stopped member stays in the member list, and counts as down for "
-            + "`serf event -wait`. For nodes that are replaced under new names, see `ephemeral`.",
+            + "`serf event -wait`. Unless you set it, a member with `returns_after_stop` stays until you remove it. "
+            + "For nodes that are replaced under new names, see `ephemeral`.",
     };
 
     public static readonly DurationSetting TombstoneTimeout = new("tombstone_timeout", Failures)

@@ -152,7 +152,7 @@ internal sealed class KeyRotation(
     }
 
     private List<MemberInfo> Missing() =>
-        node.MembersOfCluster(MonotonicClock.Now).FindAll(static member => member.IsExpected);
+        node.MembersWithOverdue(MonotonicClock.Now).FindAll(static member => member.IsExpected);
 
     private static string NamesOf(List<MemberInfo> members) =>
         string.Join(", ", members.ConvertAll(static member => member.Name.ToString()));
