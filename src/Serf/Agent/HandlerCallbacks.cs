@@ -52,7 +52,7 @@ internal sealed class HandlerCallbacks(
     {
         if (!outcome.IsFetched)
         {
-            router.Http?.Runs.Add(command, outcome);
+            router.Http?.Runs.Add(command, outcome, isRetriedJob: invocation.Lease is not null && !isOver);
         }
 
         OnEnded(invocation, command, outcome, isOver);

@@ -351,6 +351,7 @@ internal sealed class SimAgent : IHandlerLinkHost
         List<HandlerRule> rules = [.. Machine.Handlers.SelectMany(text => HandlerRule.Parse(text, Machine.HasPersistentHandlers))];
         Note($"has the handlers {string.Join(", ", Machine.Handlers)}");
         Gate.Signers = SimSigner.SignersOf(Machine);
+        Host.Serf.SetJobTimeouts(rules, usual: TimeSpan.Zero, Now);
         Host.Serf.ConfigureJobs(rules, Machine.ProcessCountMax, Now);
         Handlers.Configure(rules);
     }

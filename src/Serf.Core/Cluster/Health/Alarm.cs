@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 
 namespace Serf.Cluster.Health;
@@ -14,6 +15,8 @@ internal sealed record Alarm(string Kind, string Name, string Text, string Reaso
     public const string Rollout = "rollout";
     public const string Version = "version";
     public const string Once = "once";
+    public const string QueueStalled = "queue-stalled";
+    public const string QueueFull = "queue-full";
     public const string QueueFailed = "queue-failed";
     public const string QueueFailing = "queue-failing";
     public const string QueueWaiting = "queue-waiting";
@@ -30,7 +33,7 @@ internal sealed record Alarm(string Kind, string Name, string Text, string Reaso
     /// <summary>What ends it. Empty for a notice that asks for nothing.</summary>
     public string Remedy { get; init; } = "";
 
-    public bool IsOfQueue => Kind is QueueFailed or QueueFailing or QueueWaiting or QueueShared;
+    public bool IsOfQueue => Kind.StartsWith("queue-", StringComparison.Ordinal);
 
     /// <summary>A queue or a job of <c>serf once</c> can have the same name as a deploy.</summary>
     public bool IsOfRollout => Kind is Rollout or Version;

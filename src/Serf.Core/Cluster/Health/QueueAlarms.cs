@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives.Text;
@@ -18,6 +19,15 @@ internal static class QueueAlarms
             if (LacksWorker(queue))
             {
                 alarms.Add(OfWaiting(queue));
+            }
+            else if (queue is { StalledFor: { } time, LastFailing: null })
+            {
+                alarms.Add(OfStalled(queue.Summary, time));
+            }
+
+            if (queue.IsFull || queue.IsFullOfDelayed)
+            {
+                alarms.Add(OfFull(queue));
             }
 
             if (queue.LastFailing is { } failure)
@@ -79,6 +89,39 @@ internal static class QueueAlarms
         {
             Remedy = Remedies.OfQueueWithoutWorker(name, hasDelayed: queue.Summary.DelayedCount > 0),
         };
+    }
+
+    private static Alarm OfStalled(QueueSummary queue, TimeSpan time)
+    {
+        string name = $"{queue.Name}";
+        string text = $"Queue {name}: {Count(queue.WaitingCount)} waiting, and none has ended for "
+            + $"{(long)time.TotalMinutes} minutes";
+        if (queue.WaitReason.Length > 0)
+        {
+            return new Alarm(Alarm.QueueStalled, name, text, queue.WaitReason, [])
+            {
+                Remedy = Remedies.OfBlockedJobs(name),
+            };
+        }
+
+        // The table lacks a job that was cancelled, although its run may still occupy a worker.
+        string reason = queue.WaitsFor.Length > 0
+            ? "the oldest waits for " + queue.WaitsFor
+            : "no worker takes a job; one may still run a job that was cancelled";
+        return new Alarm(Alarm.QueueStalled, name, text, reason, queue.Workers.ConvertAll(static one => $"{one.Node}"))
+        {
+            Remedy = Remedies.OfStalledQueue,
+        };
+    }
+
+    private static Alarm OfFull(QueueCondition condition)
+    {
+        QueueSummary queue = condition.Summary;
+        string name = $"{queue.Name}";
+        string text = $"Queue {name}: no room, so {(condition.IsFull ? "new" : "further delayed")} jobs are refused";
+        string reason = $"it has {queue.WaitingCount} waiting, {queue.DelayedCount} delayed and {queue.FailedCount} "
+            + "failed jobs, and all queues share the room";
+        return new Alarm(Alarm.QueueFull, name, text, reason, []) { Remedy = Remedies.OfFullQueue };
     }
 
     private static Alarm OfFailing(string name, JobFailure last)

@@ -18,6 +18,12 @@ internal static class Remedies
     public const string RepeatOrRun = "Repeat its command, or run: ";
     public const string OutageFirst = "If an outage is the cause, mend that first";
     public const string IfNoOutage = "Only if there is none, ";
+    public const string OfStalledQueue = "Kill the handler's process if it hangs. Give it the option timeout:, within "
+        + "which a long job raises no alarm. To see on a worker what runs: serf handlers";
+
+    public const string OfFullQueue =
+        "Add workers, cancel jobs, or raise event_store_size on all nodes. To see all queues: serf queue";
+
     public const string Finish = "Finish: ";
     public const string Wait = "It ends when the catch-up has finished. To see what runs and who waits: serf kept";
     public const string OfDrainedQueue = "Run on one of those nodes: serf queue -resume";
@@ -61,6 +67,9 @@ internal static class Remedies
             + "The jobs are retried by themselves, and the first success ends this alarm. "
             + $"If only that job is bad: serf queue -cancel={last.Id}";
     }
+
+    public static string OfBlockedJobs(string queue) =>
+        $"Mend the cause, or cancel the jobs. To see them: serf queue -list {Word(queue, "NAME")}";
 
     /// <param name="hasDelayed">The alarm is not about those jobs, so its remedy must spare them.</param>
     public static string OfQueueWithoutWorker(string queue, bool hasDelayed) =>

@@ -23,6 +23,9 @@ internal sealed class DelayedJobs
         ? _byTime.Select(static entry => entry.Job)
         : ById.OrderBy(static job => job.NextRunAt);
 
+    /// <summary>The sum of <see cref="Job.Size"/>.</summary>
+    public long Size { get; private set; }
+
     public int Count => ById.Count;
 
     /// <summary>The next that waits for its first run; null if there is none.</summary>
@@ -39,6 +42,7 @@ internal sealed class DelayedJobs
 
     public void Add(Job job)
     {
+        Size += job.Size;
         ById.Add(job);
         if (job.State.HasBackoff)
         {
@@ -52,6 +56,7 @@ internal sealed class DelayedJobs
 
     public void Remove(Job job)
     {
+        Size -= job.Size;
         ById.Remove(job);
         if (job.State.HasBackoff)
         {

@@ -207,8 +207,16 @@ internal sealed class CompletionRate
     private const int Seconds = 60;
 
     private readonly (long Second, int Count)[] _counts = new (long, int)[Seconds];
+    private Instant _restartedAt = Instant.LongAgo;
 
     public long Total { get; private set; }
+
+    /// <summary>The queue has had successes that this agent has not counted.</summary>
+    public void RecordRestart(Instant now) => _restartedAt = now;
+
+    /// <returns>The time that <see cref="InLastMinute"/> covers; null for the whole minute.</returns>
+    public int? CountedSeconds(Instant now) =>
+        now < _restartedAt + TimeSpan.FromSeconds(Seconds) ? (int)(now - _restartedAt).TotalSeconds : null;
 
     public void Add(Instant now)
     {

@@ -74,6 +74,7 @@ internal sealed partial class JobTable
 
         Invariant.Holds(runningCount == queue.Running.Count, "only running jobs are listed as running");
         Invariant.Holds(queue.RetryingCount == queue.All.Count(static job => job.State.AwaitsRetry));
+        Invariant.Holds(queue.Delayed.Size == queue.Delayed.ById.Sum(static job => (long)job.Size));
         Invariant.Holds(queue.SignedCount == queue.All.Count(static job => job.IsSigned));
         Invariant.Holds(queue.WithFiles.SequenceEqual(
             queue.Open.Concat(queue.Delayed.ById).Where(static job => job.Files is not null).Order(Job.ById)));

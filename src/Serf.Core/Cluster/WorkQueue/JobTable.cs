@@ -137,12 +137,31 @@ internal sealed partial class JobTable(long room)
         return queue;
     }
 
-    /// <summary>Whether a sender may add a job. A long queue leaves some room to the short ones.</summary>
+    /// <summary>Whether a sender may add a job (<c>docs/protocol/queue.md#the-job-table</c>).</summary>
     /// <param name="limit">The <see cref="Room"/> of the node that has to store it.</param>
-    public bool HasRoomFor(JobQueue queue, long limit)
+    public bool HasRoomFor(JobQueue queue, long limit, bool isDelayed)
     {
-        bool isShort = queue.Size < limit / 16;
-        return JobSize < (isShort ? limit * 3 / 2 : limit);
+        if (JobSize < limit)
+        {
+            return true;
+        }
+
+        // Delayed jobs may stay for months, so they never take the room beyond the limit.
+        long delayedSize = Queues.Sum(static one => one.Delayed.Size);
+        if (isDelayed && delayedSize >= limit)
+        {
+            return false;
+        }
+
+        // A long queue leaves some room to the short ones.
+        long ownSize = isDelayed ? queue.Size : queue.Size - queue.Delayed.Size;
+        if (ownSize < limit / 16)
+        {
+            return JobSize < limit * 3 / 2;
+        }
+
+        // And delayed jobs leave some to a backlog.
+        return !isDelayed && JobSize - Math.Min(delayedSize, limit / 4) < limit;
     }
 
     /// <returns>False if the table is full. Other nodes may have a larger one.</returns>

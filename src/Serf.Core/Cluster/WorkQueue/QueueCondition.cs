@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 
 namespace Serf.Cluster.WorkQueue;
@@ -5,6 +6,18 @@ namespace Serf.Cluster.WorkQueue;
 /// <summary>What a node knows about a queue, for its alarms.</summary>
 internal sealed record QueueCondition(QueueSummary Summary)
 {
+    /// <summary>Jobs may wait for this long behind runs that do not end, unless those have a longer timeout.</summary>
+    public static readonly TimeSpan StallTime = TimeSpan.FromMinutes(15);
+
+    /// <summary>For how long jobs have waited while no run began or ended; null unless that is too long.</summary>
+    public TimeSpan? StalledFor { get; init; }
+
+    /// <summary>This node refuses further jobs for lack of room.</summary>
+    public bool IsFull { get; init; }
+
+    /// <summary>The queue has delayed jobs, and this node refuses further ones for lack of room.</summary>
+    public bool IsFullOfDelayed { get; init; }
+
     /// <summary>The last of the jobs that are given up; null if there is none, or if it is not known.</summary>
     public JobFailure? LastFailed { get; init; }
 

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Primitives;
@@ -8,6 +9,9 @@ namespace Serf.Cluster.WorkQueue;
 internal sealed class QueueConditions(
     NodeContext node, QueuePeers peers, JobTable table, WorkerRegistry registry, IJobQueues queues)
 {
+    // For a worker to end a run that has reached its timeout.
+    private static readonly TimeSpan _killTime = TimeSpan.FromMinutes(1);
+
     /// <summary>Ordered by name. Events without a handler are no jobs yet, so their names are left out.</summary>
     public List<QueueCondition> List(Instant now) =>
         queues.Summarize(now).FindAll(static summary => summary.IsQueue).ConvertAll(summary => Describe(summary, now));
@@ -18,6 +22,7 @@ internal sealed class QueueConditions(
         foreach (JobQueue queue in table.Queues)
         {
             queue.Grace.RecordStart(now);
+            queue.Rate.RecordRestart(now);
             foreach (Job job in queue.Open)
             {
                 queue.Streak.Record(job, JobState.New, now);
@@ -60,6 +65,10 @@ internal sealed class QueueConditions(
         JobQueue queue = table.Find(summary.Name)!;
         return new QueueCondition(summary)
         {
+            StalledFor = StallOf(queue, now),
+            IsFull = !table.HasRoomFor(queue, registry.SendingRoom, isDelayed: false),
+            IsFullOfDelayed =
+                queue.Delayed.Count > 0 && !table.HasRoomFor(queue, registry.SendingRoom, isDelayed: true),
             LastFailed = FailureOf(queue.LatestFailed.Find(queue.Failed)),
             LastFailing = queue.Streak.IsLasting ? FailureOf(queue.Streak.Last) : null,
             IsWorkerOverdue = JobQueue.LongestOpen(queue.Open) is { } oldest
@@ -67,6 +76,26 @@ internal sealed class QueueConditions(
             LastWorker = queue.Grace.LastWorker.ToString(),
             SharingNodes = registry.NodesSharing(queue),
         };
+    }
+
+    private TimeSpan? StallOf(JobQueue queue, Instant now)
+    {
+        if (JobQueue.LongestOpen(queue.Open.Where(job => peers.PhaseOf(job) == JobPhase.Waiting)) is not { } oldest)
+        {
+            return null;
+        }
+
+        // The job's own time tells when a pause has ended, but may be from a wrong clock. So both ages must be high.
+        TimeSpan idleTime = now - Instant.Max(queue.Grace.WorkedAt, JobDelays.OpenSince(oldest, node, now));
+        long ageMilliseconds = node.WallTime - oldest.AgesFrom;
+        if (idleTime < QueueCondition.StallTime || ageMilliseconds < QueueCondition.StallTime.TotalMilliseconds)
+        {
+            return null;
+        }
+
+        bool IsWithinTimeout(Job job) => peers.Find(job.State.Node) is { IsAlive: true } worker
+            && idleTime < registry.TimeoutOf(worker, queue) + _killTime;
+        return queue.Running.Any(IsWithinTimeout) ? null : idleTime;
     }
 
     private JobFailure? FailureOf(Job? job)

@@ -19,8 +19,15 @@ internal sealed class WorkerGrace
     /// <summary>The node that was the last to stop being a worker; empty if this agent has seen none.</summary>
     public ByteString LastWorker { get; private set; }
 
+    /// <summary>When a run last began or ended, as far as this agent knows. A cancellation is no work.</summary>
+    public Instant WorkedAt { get; private set; } = Instant.LongAgo;
+
     /// <summary>A job has succeeded, or has a new state.</summary>
-    public void RecordWork(Instant now) => _until = Instant.Max(_until, now + _idleTime);
+    public void RecordWork(Instant now)
+    {
+        WorkedAt = now;
+        _until = Instant.Max(_until, now + _idleTime);
+    }
 
     /// <summary>A worker has gone, or has removed its handler.</summary>
     public void RecordLoss(ByteString worker, Instant now)
@@ -30,7 +37,11 @@ internal sealed class WorkerGrace
     }
 
     /// <summary>This agent starts, perhaps together with the workers, and knows none of them yet.</summary>
-    public void RecordStart(Instant now) => _until = now + _restartTime;
+    public void RecordStart(Instant now)
+    {
+        WorkedAt = now;
+        _until = now + _restartTime;
+    }
 
     /// <param name="openSince">Since when the oldest open job could run.</param>
     public bool IsOver(Instant openSince, Instant now) => _until <= now && openSince + _idleTime <= now;

@@ -67,7 +67,7 @@ internal sealed partial class HandlerLoop
     /// Describes all configured handlers, in the order of the configuration. A handler has a further entry
     /// for each further job that it runs, and a removed handler stays until its job has ended.
     /// </summary>
-    public static List<HandlerState> Describe(HandlerScheduler scheduler)
+    private List<HandlerState> Describe(HandlerScheduler scheduler)
     {
         List<HandlerQueue> shown = [.. scheduler.Table.Queues];
         shown.RemoveAll(static queue =>
@@ -87,6 +87,8 @@ internal sealed partial class HandlerLoop
             queue is { TakesJobs: true, Running: UserEvent heldJob } ? heldJob.Id.ToString() : "")
         {
             BegunAt = queue.BegunAt,
+            HasJobTimeout =
+                queue is { TakesJobs: true, Running: UserEvent run } && TimeoutOf(queue.OptionsFor(run)) > 0,
             WithFiles = queue.Claim?.Event.Id,
             Queues = queue.SlotNumber == 0 ? queue.Slot?.Names : null,
         });

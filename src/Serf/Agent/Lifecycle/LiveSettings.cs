@@ -120,6 +120,7 @@ internal sealed class LiveSettings(
     {
         List<HandlerRule> all = [.. HandlerRules, .. ClientRules, .. ApplicationRules];
         _streamFilters.ForEach(filters => filters.ForEach(filter => all.Add(new(filter, ""))));
+        node.SetJobTimeouts(all, _options.Get(Settings.HandlerTimeout), MonotonicClock.Now);
         node.ConfigureJobs(all, _options.Get(Settings.HandlerConcurrency), MonotonicClock.Now);
         node.SetSharedQueues(SharedQueues.NamesIn(_options.Config), MonotonicClock.Now);
     }
