@@ -2,6 +2,118 @@
 # Each further cluster needs a job of its own, named like "serf-staging". Every "by" and "on" lists the job, so that
 # one cluster never hides another. Any member can choose a name, so the commands to copy have placeholders.
 groups:
+# The alarms that serf top and the dashboard show. The agents decide them, and these rules only wait for a while.
+- name: serf-alarms
+  rules:
+  - alert: SerfNotReady
+    expr: max by (job, member) (serf_alarm{kind="not-ready"})
+    for: 5m
+    annotations:
+      summary: "{{ $labels.member }} has not joined its cluster"
+      description: >-
+        Run 'serf top' on that server for the reason. Start its peers, or let it reach them.
+  - alert: SerfMemberFailed
+    expr: max by (job, member) (serf_alarm{kind="member-failed"})
+    for: 5m
+    annotations:
+      summary: "Member {{ $labels.member }} has failed"
+      description: >-
+        Start the server and its agent, or repair its network. If the server is gone for good, run: serf force-leave
+        -prune NODE
+  - alert: SerfMemberStopped
+    expr: max by (job, member) (serf_alarm{kind="member-stopped"})
+    for: 15m
+    annotations:
+      summary: "Member {{ $labels.member }} has stopped, and has not returned"
+      description: >-
+        Start its agent with 'systemctl start serf'. If the server is gone for good, run: serf force-leave -prune NODE
+  - alert: SerfClockWrong
+    expr: max by (job, member) (serf_alarm{kind="clock"})
+    for: 10m
+    annotations:
+      summary: "The clock of {{ $labels.member }} is wrong"
+      description: >-
+        Set that server's clock, for example with: timedatectl set-ntp true
+  - alert: SerfDiskFailing
+    expr: max by (job, member) (serf_alarm{kind="disk"})
+    for: 5m
+    annotations:
+      summary: "Member {{ $labels.member }} cannot write its event store"
+      description: >-
+        Free space on that server's disk, or repair it. The agent then recovers by itself.
+  - alert: SerfOnceBlocked
+    expr: max by (job) (serf_alarm{kind="once-blocked"})
+    for: 5m
+    annotations:
+      summary: "No job of serf once can run, because voters are missing"
+      description: >-
+        Start the voters that 'serf top' names. If most are gone for good, run: serf once -reset-voters
+  - alert: SerfOnceFailed
+    expr: max by (job, name) (serf_alarm{kind="once"})
+    for: 1m
+    annotations:
+      summary: "The last run of job {{ $labels.name }} has not succeeded"
+      description: >-
+        Fix the cause. Then run the job on one server with the command that 'serf top' shows. If you have removed the
+        job, run: serf once -forget NAME
+
+  # The label "name" is empty for the rollouts of serf run, and "member" if the nodes are not known.
+  - alert: SerfRolloutFailed
+    expr: max by (job, name, member) (serf_alarm{kind="rollout"})
+    for: 5m
+    annotations:
+      summary: 'The rollout of {{ or $labels.name "a command" }} has not succeeded{{ with $labels.member }} on {{ . }}{{ end }}'
+      description: >-
+        Fix the cause, which 'serf top' shows, and repeat the command. To give a deploy up, return to the kept version
+        with 'serf rollback NAME VERSION'. If none is kept, run: serf kept -delete NAME
+  - alert: SerfKeptVersionMissing
+    expr: max by (job, name, member) (serf_alarm{kind="version"})
+    for: 5m
+    annotations:
+      summary: '{{ or $labels.member "A node" }} is behind with {{ or $labels.name "a command" }}'
+      description: >-
+        Run 'serf top', which says why, and names the command that ends this. Finish an unfinished rollout or an old
+        trial, or undo it with: serf rollback NAME
+
+  - alert: SerfQueueStuck
+    expr: max by (job, queue) (serf_jobs_alarm{kind=~"queue-failed|queue-stalled"})
+    for: 5m
+    annotations:
+      summary: "Queue {{ $labels.queue }} has failed jobs, or does not move"
+      description: >-
+        Run 'serf top', which says why jobs have failed or what they wait for. Retry failed jobs with 'serf queue
+        -retry-failed NAME', or discard them. Kill a handler that hangs, and give it a timeout.
+  - alert: SerfQueueFull
+    expr: max by (job, queue) (serf_jobs_alarm{kind="queue-full"})
+    for: 5m
+    annotations:
+      summary: "Queue {{ $labels.queue }} has no room, and refuses jobs"
+      description: >-
+        Add workers, cancel jobs, or raise event_store_size on all nodes. 'serf queue' shows what takes the room.
+  - alert: SerfQueueFailing
+    expr: max by (job, queue) (serf_jobs_alarm{kind="queue-failing"})
+    for: 5m
+    annotations:
+      summary: "The jobs of queue {{ $labels.queue }} keep failing, and none succeeds"
+      description: >-
+        Fix the cause, which 'serf top' shows. A persistent handler gets new code with a deploy, or with 'serf reload'.
+        The jobs are retried by themselves, and the first success ends the alert.
+  - alert: SerfQueueShared
+    expr: max by (job, queue) (serf_jobs_alarm{kind="queue-shared"})
+    for: 5m
+    annotations:
+      summary: "Different commands share the jobs of queue {{ $labels.queue }} on one node"
+      description: >-
+        'serf top' names the node. Remove the handlers there that should take no jobs, and reload.
+  - alert: SerfQueueHasNoWorker
+    expr: max by (job, queue) (serf_jobs_alarm{kind="queue-waiting"})
+    for: 5m
+    annotations:
+      summary: "Queue {{ $labels.queue }} has waiting jobs, and no worker takes them"
+      description: >-
+        Start a worker for the queue, or let a drained one take jobs again with: serf queue -resume
+
+# What only Prometheus can tell: whether it sees the agents, and how their figures change over time.
 - name: serf
   rules:
   # Without targets, no other rule can fire. Only its past tells that a further job should have some.
@@ -25,43 +137,14 @@ groups:
       description: >-
         Start the agent, and let Prometheus reach its HTTP port. If the server is gone for good, run: serf force-leave
         -prune NODE
-  - alert: SerfMemberFailed
-    expr: max by (job, member) (serf_member_failed) > 0
-    for: 5m
-    annotations:
-      summary: "Member {{ $labels.member }} has failed"
-      description: >-
-        Start the server and its agent, or repair its network. If the server is gone for good, run: serf force-leave
-        -prune NODE
-  - alert: SerfMemberStopped
-    expr: max by (job, member) (serf_member_stopped) > 0
-    for: 15m
-    annotations:
-      summary: "Member {{ $labels.member }} has stopped, and has not returned"
-      description: >-
-        Start its agent with 'systemctl start serf'. If the server is gone for good, run: serf force-leave -prune NODE
-  - alert: SerfClockWrong
-    expr: max by (job, member) (serf_member_clock_error) > 0
-    for: 10m
-    annotations:
-      summary: "The clock of {{ $labels.member }} is wrong"
-      description: >-
-        Set that server's clock, for example with: timedatectl set-ntp true
-  - alert: SerfDiskFailing
-    expr: max by (job, member) (serf_member_disk_error) > 0
-    for: 5m
-    annotations:
-      summary: "Member {{ $labels.member }} cannot write its event store"
-      description: >-
-        Free space on that server's disk, or repair it. The agent then recovers by itself.
   - alert: SerfHandlerFailed
-    expr: increase(serf_handler_failures_total[10m]) > 0
+    expr: increase(serf_handler_errors_total[10m]) > 0
     annotations:
       summary: "Handler {{ $labels.command }} failed on {{ $labels.instance }}"
       description: >-
         Fix the cause, which 'serf history' shows on that server. The alert ends 10 minutes after the last failure.
   - alert: SerfHandlerHangs
-    expr: serf_handler_oldest_run_seconds > 600
+    expr: serf_handler_unlimited_run_seconds > 600
     annotations:
       summary: "Handler {{ $labels.command }} has been running for over 10 minutes on {{ $labels.instance }}"
       description: >-
@@ -88,93 +171,9 @@ groups:
       summary: "Over 10% of the pings from {{ $labels.instance }} are lost"
       description: >-
         Let UDP through on the gossip port in both directions, or reduce the load on that server and its network.
-  - alert: SerfQueueStuck
-    expr: max by (job, queue) (serf_jobs{state="failed"}) > 0 or max by (job, queue) (serf_jobs_oldest_seconds) > 900
-    for: 5m
-    annotations:
-      summary: "Queue {{ $labels.queue }} has failed jobs, or jobs that have waited for over 15 minutes"
-      description: >-
-        Run 'serf top', which says why jobs have failed or what they wait for. Retry failed jobs with 'serf queue
-        -retry-failed NAME', or discard them. If the workers are merely busy, add more.
-  - alert: SerfQueueFailing
-    expr: max by (job, queue) (serf_jobs_alarm{kind="queue-failing"}) > 0
-    for: 5m
-    annotations:
-      summary: "The jobs of queue {{ $labels.queue }} keep failing, and none succeeds"
-      description: >-
-        Fix the cause, which 'serf top' shows. A persistent handler gets new code with a deploy, or with 'serf reload'.
-        The jobs are retried by themselves, and the first success ends the alert.
-  - alert: SerfQueueShared
-    expr: max by (job, queue) (serf_jobs_alarm{kind="queue-shared"}) > 0
-    for: 5m
-    annotations:
-      summary: "Different commands share the jobs of queue {{ $labels.queue }} on one node"
-      description: >-
-        'serf top' names the node. Remove the handlers there that should take no jobs, and reload.
-  - alert: SerfQueueHasNoWorker
-    expr: >
-      max by (job, queue) (serf_jobs{state="waiting"}) > 0
-      unless max by (job, queue) (serf_job_workers{state!="draining"}) > 0
-    for: 5m
-    annotations:
-      summary: "Queue {{ $labels.queue }} has waiting jobs, and no worker takes them"
-      description: >-
-        Start a worker for the queue, or let a drained one take jobs again with: serf queue -resume
-  - alert: SerfNotReady
-    expr: serf_ready == 0
-    for: 5m
-    annotations:
-      summary: "The agent at {{ $labels.instance }} has not joined its cluster, or cannot write"
-      description: >-
-        Run 'serf top' on that server for the reason. Let it reach another member, or free space on its disk.
-
-  # The label "name" is empty for the rollouts of serf run.
-  - alert: SerfRolloutFailed
-    expr: serf_rollout_failed > 0
-    for: 5m
-    annotations:
-      summary: 'The rollout of {{ or $labels.name "a command" }} has not succeeded on {{ $labels.instance }}'
-      description: >-
-        Fix the cause, which 'serf top' shows, and repeat the command. To give a deploy up, return to the kept version
-        with 'serf rollback NAME VERSION'. If none is kept, run: serf kept -delete NAME
-  - alert: SerfRolloutStopped
-    expr: >
-      (
-        min by (job, name) (serf_rollout_aborted) > 0
-        or (max by (job, name) (serf_rollout_missed) > 0 unless on (job, name) serf_rollout_running > 0)
-      )
-      unless on (job, name) serf_rollout_failed > 0
-    for: 5m
-    annotations:
-      summary: 'The rollout of {{ or $labels.name "a command" }} was refused, or has stopped halfway'
-      description: >-
-        Fix the cause, which 'serf top' shows, and repeat the command. To give a deploy up, return to the kept version
-        with 'serf rollback NAME VERSION'. If none is kept, run: serf kept -delete NAME
-  - alert: SerfKeptVersionMissing
-    expr: >
-      serf_kept_missing > 0
-      unless on (job, name) serf_rollout_running > 0
-      unless on (job, name, instance) serf_rollout_failed > 0
-    for: 5m
-    annotations:
-      summary: "{{ $labels.instance }} lacks the kept version of {{ $labels.name }}"
-      description: >-
-        Run 'serf top', which says why, and names the command that ends this. Finish an unfinished deploy or an old
-        trial, or undo it with: serf rollback NAME
 
   # A node that was down has missed runs, so the latest time of any node counts. A success in the future is from a
-  # wrong clock, and would hide all failures until then.
-  - alert: SerfOnceFailed
-    expr: >
-      max by (job, name) (serf_once_last_failure_timestamp_seconds)
-      unless max by (job, name) (serf_once_last_failure_timestamp_seconds)
-        < max by (job, name) (serf_once_last_success_timestamp_seconds < time() + 60)
-    for: 1m
-    annotations:
-      summary: "The last run of job {{ $labels.name }} has not succeeded"
-      description: >-
-        Fix the cause. Then run the job on one server with the command that 'serf top' shows. If you have removed the
-        job, run: serf once -forget NAME
+  # wrong clock, and would hide the delay until then.
   - alert: SerfOnceOverdue
     expr: >
       time() - (
@@ -187,10 +186,3 @@ groups:
       description: >-
         Check that cron starts the job. Run its command from the crontab in a terminal on one server. If the key is
         taken, that prints the command to use. If you have removed the job, run: serf once -forget NAME
-  - alert: SerfOnceBlocked
-    expr: max by (job) (serf_once_blocked) > 0
-    for: 5m
-    annotations:
-      summary: "No job of serf once can run, because voters are missing"
-      description: >-
-        Start the voters that 'serf top' names. If most are gone for good, run: serf once -reset-voters

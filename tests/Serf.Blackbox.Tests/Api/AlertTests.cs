@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using System.Text.Json.Nodes;
@@ -34,6 +35,61 @@ public sealed class AlertTests : DeployCluster
         File.Delete(PathOf("fail-web3-v1"));
         web2.Run("once", "backup@2026-01-02", "--", "true");
         AwaitAlerts(prometheus, "", () => web2.Cli("once", "-every=2s", "report", "--", "true"));
+    }
+
+    [Fact]
+    public void Top_the_dashboard_and_the_alerts_agree_with_the_alarms_of_the_agent()
+    {
+        Require.Tool("prometheus");
+        Require.Browser();
+        Machine web1 = Scraped("web1");
+        Machine web2 = Scraped("web2");
+        string prometheus = StartPrometheus(web1);
+        Browser browser = Keep(new Browser(PathOf("browser")));
+        browser.Open($"http://{web1.Address}:{HttpPort.Port}/");
+        Ship(web1, "v1");
+        AwaitAll("", "");
+
+        Assert.Equal(2, web1.Cli("once", "backup@2026-01-01", "--", "false").ExitCode);
+        Write("fail-web2-v2", "");
+        Assert.Equal(1, Try(web1, "v2", "-batch=2").ExitCode);
+        AwaitAll("once rollout version", "SerfKeptVersionMissing SerfOnceFailed SerfRolloutFailed");
+
+        Ship(web1, "v3");
+        web2.Run("once", "backup@2026-01-02", "--", "true");
+        ShutDown(web2, web1);
+        AwaitAll("member-stopped once-blocked", "SerfMemberStopped SerfOnceBlocked");
+
+        Boot(web2);
+        AwaitAll("", "");
+        Assert.Empty(browser.Surprises);
+
+        void AwaitAll(string kinds, string alerts)
+        {
+            using HttpPort agent = new(web1.Address);
+            using HttpPort monitor = new(prometheus);
+            string colour = kinds.Length == 0 ? "green" : "red";
+            string wanted = $"agent: {kinds}; top: {colour} {kinds}; page: {colour}; alerts: {alerts}";
+            string last = "";
+            Eventually.True(wanted, Machine.Patience, () => (last = Read()) == wanted, () => last, _interval);
+
+            string Read()
+            {
+                JsonNode top = JsonNode.Parse(web1.Run("top", "-format=json"))!;
+                string page = (string)browser.Evaluate("""
+                    document.querySelector('header.alarm') ? 'red' : document.querySelector('#verdict.good') ? 'green' : 'grey'
+                    """)!;
+                JsonNode rules = JsonNode.Parse(monitor.Get("/api/v1/rules").Body)!["data"]!["groups"]!.AsArray()
+                    .Single(group => (string?)group!["name"] == "serf-alarms")!["rules"]!;
+                string firing = Words(rules.AsArray().Where(rule => (string?)rule!["state"] == "firing"), "name");
+                return $"agent: {Words(JsonNode.Parse(agent.Get("/v1/alarms").Body)!["alarms"]!.AsArray(), "kind")}; "
+                    + $"top: {((bool)top["ok"]! ? "green" : "red")} {Words(top["alarms"]!.AsArray(), "kind")}; "
+                    + $"page: {page}; alerts: {firing}";
+            }
+        }
+
+        static string Words(IEnumerable<JsonNode?> items, string key) =>
+            string.Join(' ', items.Select(item => (string)item![key]!).Distinct().Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -129,7 +185,7 @@ public sealed class AlertTests : DeployCluster
             meanwhile();
             last = string.Join(", ", JsonNode.Parse(port.Get("/api/v1/alerts").Body)!["data"]!["alerts"]!.AsArray()
                 .Where(alert => (string?)alert!["state"] == "firing").Select(alert => alert!["labels"]!)
-                .Select(labels => $"{labels["alertname"]} {labels["name"]} {labels["instance"]}".TrimEnd())
+                .Select(labels => $"{labels["alertname"]} {labels["name"]} {labels["member"]}".TrimEnd())
                 .Where(alert => Regex.IsMatch(alert, "^Serf(Once|Kept|Rollout)")).Order(StringComparer.Ordinal));
             return last == alerts;
         }

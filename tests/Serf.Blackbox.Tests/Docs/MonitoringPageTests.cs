@@ -21,21 +21,35 @@ public sealed class MonitoringPageTests : BlackboxTest
         - { series: 'up{job="serf",instance="good"}', values: 1x30 }
         - { series: 'up{job="serf",instance="brief"}', values: 1x27 0x2 }
         - { series: 'up{job="other",instance="good"}', values: 0x30 }
-        - { series: 'serf_member_failed{instance="bad",member="db1"}', values: _x10 1x20 }
-        - { series: 'serf_member_failed{instance="good",member="db1"}', values: _x10 1x20 }
-        - { series: 'serf_member_failed{instance="brief",member="db2"}', values: _x28 1x2 }
-        - { series: 'serf_member_failed{instance="brief",member="db3"}', values: _x10 1x17 stale }
-        - { series: 'serf_member_stopped{instance="bad",member="db4"}', values: _x10 1x20 }
-        - { series: 'serf_member_stopped{instance="brief",member="db5"}', values: _x20 1x10 }
-        - { series: 'serf_member_clock_error{instance="bad",member="db6"}', values: _x10 1x20 }
-        - { series: 'serf_member_clock_error{instance="brief",member="db7"}', values: _x28 1x2 }
-        - { series: 'serf_member_disk_error{instance="bad",member="db8"}', values: _x10 1x20 }
-        - { series: 'serf_member_disk_error{instance="brief",member="db9"}', values: _x28 1x2 }
-        - { series: 'serf_handler_failures_total{instance="bad",command="deploy"}', values: 0x25 1x5 }
-        - { series: 'serf_handler_failures_total{instance="good",command="deploy"}', values: 3x30 }
-        - { series: 'serf_handler_failures_total{instance="brief",command="deploy"}', values: 3x25 0x5 }
-        - { series: 'serf_handler_oldest_run_seconds{instance="bad",command="deploy"}', values: 0+60x30 }
-        - { series: 'serf_handler_oldest_run_seconds{instance="good",command="deploy"}', values: 0x20 0+60x9 }
+        - { series: 'serf_alarm{instance="bad",kind="not-ready",member="db0"}', values: _x10 1x20 }
+        - { series: 'serf_alarm{instance="bad",kind="member-failed",member="db1"}', values: _x10 1x20 }
+        - { series: 'serf_alarm{instance="bad",kind="member-stopped",member="db4"}', values: _x10 1x20 }
+        - { series: 'serf_alarm{instance="bad",kind="clock",member="db6"}', values: _x10 1x20 }
+        - { series: 'serf_alarm{instance="bad",kind="disk",member="db8"}', values: _x10 1x20 }
+        - { series: 'serf_alarm{instance="bad",kind="once-blocked"}', values: _x10 1x20 }
+        - { series: 'serf_alarm{instance="bad",kind="once",name="backup",member="db1"}', values: _x10 1x20 }
+        - { series: 'serf_alarm{instance="bad",kind="rollout",name="app",member="web1"}', values: _x10 1x20 }
+        - { series: 'serf_alarm{instance="bad",kind="rollout"}', values: _x10 1x20 }
+        - { series: 'serf_alarm{instance="bad",kind="version",name="shop",member="web2"}', values: _x10 1x20 }
+        - { series: 'serf_alarm{instance="bad",kind="version",name="halfway"}', values: _x10 1x20 }
+        - { series: 'serf_alarm{instance="good",kind="member-failed",member="db1"}', values: _x10 1x20 }
+        - { series: 'serf_alarm{instance="brief",kind="member-failed",member="db2"}', values: _x28 1x2 }
+        - { series: 'serf_alarm{instance="brief",kind="member-stopped",member="db5"}', values: _x20 1x10 }
+        - { series: 'serf_alarm{instance="brief",kind="rollout",name="undone"}', values: _x10 1x17 stale }
+        - { series: 'serf_jobs_alarm{instance="bad",queue="mail",kind="queue-failed"}', values: _x10 1x20 }
+        - { series: 'serf_jobs_alarm{instance="bad",queue="video",kind="queue-stalled"}', values: _x10 1x20 }
+        - { series: 'serf_jobs_alarm{instance="bad",queue="reminders",kind="queue-full"}', values: _x10 1x20 }
+        - { series: 'serf_jobs_alarm{instance="bad",queue="thumbs",kind="queue-failing"}', values: _x10 1x20 }
+        - { series: 'serf_jobs_alarm{instance="bad",queue="twice",kind="queue-shared"}', values: _x10 1x20 }
+        - { series: 'serf_jobs_alarm{instance="bad",queue="idle",kind="queue-waiting"}', values: _x10 1x20 }
+        - { series: 'serf_jobs_alarm{instance="brief",queue="mended",kind="queue-failing"}', values: _x10 1x17 stale }
+        - { series: 'serf_jobs_oldest_seconds{instance="good",queue="draining"}', values: 0+60x30 }
+        - { series: 'serf_handler_failures_total{instance="good",command="retried"}', values: 0x25 1x5 }
+        - { series: 'serf_handler_errors_total{instance="bad",command="deploy"}', values: 0x25 1x5 }
+        - { series: 'serf_handler_errors_total{instance="good",command="deploy"}', values: 3x30 }
+        - { series: 'serf_handler_errors_total{instance="brief",command="deploy"}', values: 3x25 0x5 }
+        - { series: 'serf_handler_unlimited_run_seconds{instance="bad",command="deploy"}', values: 0+60x30 }
+        - { series: 'serf_handler_unlimited_run_seconds{instance="good",command="deploy"}', values: 0x20 0+60x9 }
         - { series: 'serf_lost_events_total{instance="bad",reason="missed"}', values: 0x25 7x5 }
         - { series: 'serf_lost_events_total{instance="good",reason="missed"}', values: 7x30 }
         - { series: 'serf_last_reload_successful{instance="bad"}', values: 1x10 0x20 }
@@ -49,51 +63,9 @@ public sealed class MonitoringPageTests : BlackboxTest
         - { series: 'serf_lost_pings_total{instance="good"}', values: 0+3x30 }
         - { series: 'serf_lost_pings_total{instance="brief"}', values: 0x25 30+30x4 }
         - { series: 'serf_lost_pings_total{instance="alone"}', values: 0x30 }
-        - { series: 'serf_jobs{instance="bad",queue="mail",state="failed"}', values: 0x10 2x20 }
-        - { series: 'serf_jobs{instance="good",queue="mail",state="failed"}', values: 0x10 2x20 }
-        - { series: 'serf_jobs_oldest_seconds{instance="bad",queue="mail"}', values: 0+60x30 }
-        - { series: 'serf_jobs_oldest_seconds{instance="bad",queue="video"}', values: 0+60x30 }
-        - { series: 'serf_jobs{instance="bad",queue="scan",state="failed"}', values: 0x10 1x20 }
-        - { series: 'serf_jobs{instance="good",queue="busy",state="waiting"}', values: 5000x30 }
-        - { series: 'serf_jobs{instance="good",queue="busy",state="failed"}', values: 0x30 }
-        - { series: 'serf_jobs_oldest_seconds{instance="good",queue="busy"}', values: 300x30 }
-        - { series: 'serf_jobs{instance="brief",queue="retried",state="failed"}', values: 0x27 1x2 }
-        - { series: 'serf_jobs{instance="bad",queue="idle",state="waiting"}', values: 0x10 3x20 }
-        - { series: 'serf_job_workers{instance="bad",queue="idle",state="active"}', values: 0x30 }
-        - { series: 'serf_job_workers{instance="bad",queue="idle",state="draining"}', values: 2x30 }
-        - { series: 'serf_job_workers{instance="good",queue="busy",state="backing_off"}', values: 1x30 }
-        - { series: 'serf_jobs{instance="good",queue="empty",state="waiting"}', values: 0x30 }
-        - { series: 'serf_jobs_alarm{instance="bad",queue="thumbs",kind="queue-failing"}', values: _x10 1x20 }
-        - { series: 'serf_jobs_alarm{instance="good",queue="thumbs",kind="queue-failing"}', values: _x10 1x20 }
-        - { series: 'serf_jobs_alarm{instance="bad",queue="twice",kind="queue-shared"}', values: _x10 1x20 }
-        - { series: 'serf_jobs_alarm{instance="bad",queue="scan",kind="queue-failed"}', values: _x10 1x20 }
-        - { series: 'serf_jobs_alarm{instance="brief",queue="mended",kind="queue-failing"}', values: _x10 1x17 stale }
-        - { series: 'serf_ready{instance="bad"}', values: 1x10 0x20 }
-        - { series: 'serf_ready{instance="good"}', values: 1x30 }
-        - { series: 'serf_ready{instance="brief"}', values: 1x27 0x2 }
-        - { series: 'serf_rollout_failed{instance="bad",name="app"}', values: _x10 1x20 }
-        - { series: 'serf_rollout_failed{instance="bad"}', values: _x10 1x20 }
-        - { series: 'serf_rollout_failed{instance="brief",name="undone"}', values: _x10 1x17 stale }
-        - { series: 'serf_rollout_aborted{instance="bad",name="refused"}', values: _x10 1x20 }
-        - { series: 'serf_rollout_aborted{instance="good",name="refused"}', values: _x10 1x20 }
-        - { series: 'serf_rollout_aborted{instance="good",name="retried"}', values: _x10 1x20 }
-        - { series: 'serf_rollout_aborted{instance="brief",name="retried"}', values: _x10 0x20 }
-        - { series: 'serf_rollout_aborted{instance="good",name="app"}', values: _x10 1x20 }
-        - { series: 'serf_rollout_missed{instance="bad",name="halfway"}', values: _x10 1x20 }
-        - { series: 'serf_rollout_running{instance="good",name="halfway"}', values: _x10 1x2 stale }
-        - { series: 'serf_rollout_missed{instance="good",name="slow"}', values: 1x30 }
-        - { series: 'serf_rollout_running{instance="brief",name="slow"}', values: 1x30 }
-        - { series: 'serf_kept_missing{instance="bad",name="shop"}', values: _x10 1x20 }
-        - { series: 'serf_kept_missing{instance="bad",name="app"}', values: _x10 1x20 }
-        - { series: 'serf_kept_missing{instance="good",name="slow"}', values: 1x30 }
-        - { series: 'serf_kept_missing{instance="brief",name="shop"}', values: _x28 1x2 }
-        - { series: 'serf_once_last_failure_timestamp_seconds{instance="bad",name="backup"}', values: _x10 600x20 }
         - { series: 'serf_once_last_success_timestamp_seconds{instance="good",name="backup"}', values: 1x30 }
         - { series: 'serf_once_last_success_timestamp_seconds{instance="brief",name="backup"}', values: 259200x30 }
         - { series: 'serf_once_period_seconds{instance="good",name="backup"}', values: 86400x30 }
-        - { series: 'serf_once_last_failure_timestamp_seconds{instance="bad",name="first"}', values: _x10 600x20 }
-        - { series: 'serf_once_last_failure_timestamp_seconds{instance="brief",name="mended"}', values: _x10 600x20 }
-        - { series: 'serf_once_last_success_timestamp_seconds{instance="good",name="mended"}', values: _x20 1200x10 }
         - { series: 'serf_once_period_seconds{instance="bad",name="stopped"}', values: 600x30 }
         - { series: 'serf_once_last_success_timestamp_seconds{instance="bad",name="stopped"}', values: 60x30 }
         - { series: 'serf_once_last_success_timestamp_seconds{instance="brief",name="stopped"}', values: 259200x30 }
@@ -106,18 +78,10 @@ public sealed class MonitoringPageTests : BlackboxTest
         - { series: 'serf_once_last_success_timestamp_seconds{instance="brief",name="regular"}', values: 1x30 }
         - { series: 'serf_once_period_seconds{instance="good",name="removed"}', values: 600x27 stale }
         - { series: 'serf_once_last_success_timestamp_seconds{instance="good",name="removed"}', values: 1x27 stale }
-        - { series: 'serf_once_blocked{instance="bad"}', values: 0x10 1x20 }
-        - { series: 'serf_once_blocked{instance="good"}', values: 0x30 }
         """;
 
     // These raise nothing. Within one cluster, each would end an alert of the series above.
     private const string HidingSeries = """
-        - { series: 'serf_job_workers{instance="bad",queue="idle",state="active"}', values: 1x30 }
-        - { series: 'serf_rollout_aborted{instance="bad",name="refused"}', values: 0x30 }
-        - { series: 'serf_rollout_running{instance="bad",name="halfway"}', values: 1x30 }
-        - { series: 'serf_rollout_running{instance="bad",name="shop"}', values: 1x30 }
-        - { series: 'serf_rollout_failed{instance="bad",name="shop"}', values: _x28 1x2 }
-        - { series: 'serf_rollout_failed{instance="bad",name="refused"}', values: _x28 1x2 }
         - { series: 'serf_once_last_success_timestamp_seconds{instance="bad",name="backup"}', values: 0+60x30 }
         - { series: 'serf_once_last_success_timestamp_seconds{instance="bad",name="stopped"}', values: 0+60x30 }
         - { series: 'serf_once_period_seconds{instance="bad",name="never"}', values: 86400x30 }
@@ -126,33 +90,31 @@ public sealed class MonitoringPageTests : BlackboxTest
     // The only alerts of each rule after 30 minutes.
     private static readonly (string Name, string Labels, string Summary)[] _alerts =
     [
-        ("SerfAgentDown", "job: serf, instance: bad", "Prometheus cannot scrape the agent at bad"),
+        ("SerfNotReady", "member: db0", "db0 has not joined its cluster"),
         ("SerfMemberFailed", "member: db1", "Member db1 has failed"),
         ("SerfMemberStopped", "member: db4", "Member db4 has stopped, and has not returned"),
         ("SerfClockWrong", "member: db6", "The clock of db6 is wrong"),
         ("SerfDiskFailing", "member: db8", "Member db8 cannot write its event store"),
+        ("SerfOnceBlocked", "", "No job of serf once can run, because voters are missing"),
+        ("SerfOnceFailed", "name: backup", "The last run of job backup has not succeeded"),
+        ("SerfRolloutFailed", "name: app, member: web1", "The rollout of app has not succeeded on web1"),
+        ("SerfRolloutFailed", "", "The rollout of a command has not succeeded"),
+        ("SerfKeptVersionMissing", "name: shop, member: web2", "web2 is behind with shop"),
+        ("SerfKeptVersionMissing", "name: halfway", "A node is behind with halfway"),
+        ("SerfQueueStuck", "queue: mail", "Queue mail has failed jobs, or does not move"),
+        ("SerfQueueStuck", "queue: video", "Queue video has failed jobs, or does not move"),
+        ("SerfQueueFull", "queue: reminders", "Queue reminders has no room, and refuses jobs"),
+        ("SerfQueueFailing", "queue: thumbs", "The jobs of queue thumbs keep failing, and none succeeds"),
+        ("SerfQueueShared", "queue: twice", "Different commands share the jobs of queue twice on one node"),
+        ("SerfQueueHasNoWorker", "queue: idle", "Queue idle has waiting jobs, and no worker takes them"),
+        ("SerfAgentDown", "job: serf, instance: bad", "Prometheus cannot scrape the agent at bad"),
         ("SerfHandlerFailed", "instance: bad, command: deploy", "Handler deploy failed on bad"),
         ("SerfHandlerHangs", "instance: bad, command: deploy", "Handler deploy has been running for over 10 minutes on bad"),
         ("SerfEventsLost", "instance: bad, reason: missed", "Events were lost on bad (missed)"),
         ("SerfReloadFailed", "instance: bad", "The configuration of bad is not in effect"),
         ("SerfPingsLost", "instance: bad", "Over 10% of the pings from bad are lost"),
-        ("SerfQueueStuck", "queue: mail", "Queue mail has failed jobs, or jobs that have waited for over 15 minutes"),
-        ("SerfQueueStuck", "queue: scan", "Queue scan has failed jobs, or jobs that have waited for over 15 minutes"),
-        ("SerfQueueStuck", "queue: video", "Queue video has failed jobs, or jobs that have waited for over 15 minutes"),
-        ("SerfQueueFailing", "queue: thumbs", "The jobs of queue thumbs keep failing, and none succeeds"),
-        ("SerfQueueShared", "queue: twice", "Different commands share the jobs of queue twice on one node"),
-        ("SerfQueueHasNoWorker", "queue: idle", "Queue idle has waiting jobs, and no worker takes them"),
-        ("SerfNotReady", "instance: bad", "The agent at bad has not joined its cluster, or cannot write"),
-        ("SerfRolloutFailed", "instance: bad, name: app", "The rollout of app has not succeeded on bad"),
-        ("SerfRolloutFailed", "instance: bad", "The rollout of a command has not succeeded on bad"),
-        ("SerfRolloutStopped", "name: refused", "The rollout of refused was refused, or has stopped halfway"),
-        ("SerfRolloutStopped", "name: halfway", "The rollout of halfway was refused, or has stopped halfway"),
-        ("SerfKeptVersionMissing", "instance: bad, name: shop", "bad lacks the kept version of shop"),
-        ("SerfOnceFailed", "name: backup", "The last run of job backup has not succeeded"),
-        ("SerfOnceFailed", "name: first", "The last run of job first has not succeeded"),
         ("SerfOnceOverdue", "name: stopped", "Job stopped has not succeeded for 29m 0s"),
         ("SerfOnceOverdue", "name: never", "Job never has not succeeded for 28m 0s"),
-        ("SerfOnceBlocked", "", "No job of serf once can run, because voters are missing"),
     ];
 
     private static readonly string _page = Path.Combine(Binaries.RepositoryRoot(), "docs", "monitoring.md");
@@ -162,10 +124,21 @@ public sealed class MonitoringPageTests : BlackboxTest
     [Fact]
     public void Each_alert_fires_for_its_problem_and_for_nothing_else()
     {
-        Assert.Equal([NoTargets, .. _alerts.Select(alert => alert.Name).Distinct()], Matches(_rules, @"(?<=alert: )\w+"));
+        Assert.Equal(_alerts.Select(alert => alert.Name).Distinct(), Matches(_rules, @"(?<=alert: )\w+").Except([NoTargets]));
 
         AssertAlerts(Series, [Expect(NoTargets, "30m"), .. _alerts.GroupBy(alert => alert.Name).Select(rule =>
             Expect(rule.Key, "5m") + Expect(rule.Key, "30m", [.. rule.Select(alert => (alert.Labels, alert.Summary))]))]);
+    }
+
+    [Fact]
+    public void Each_kind_of_alarm_has_a_rule_that_decides_nothing()
+    {
+        string source = File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "src/Serf.Core/Cluster/Health/Alarm.cs"));
+        IEnumerable<string> kinds = Matches(source.Split("The kinds of notices")[0], """(?<=const string \w+ = ")[a-z-]+""");
+        string[] expressions = [.. Matches(_rules.Split("- name: serf\n")[0], "(?<=expr: ).*")];
+
+        Assert.All(expressions, one => Assert.Matches("""^max by \([a-z, ]+\) \(serf_(jobs_)?alarm\{kind=~?"[a-z|-]+"\}\)$""", one));
+        Assert.Equal(kinds.Order(), expressions.SelectMany(one => one.Split('"')[1].Split('|')).Order());
     }
 
     [Theory]

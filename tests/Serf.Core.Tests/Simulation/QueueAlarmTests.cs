@@ -362,6 +362,42 @@ public sealed class QueueAlarmTests
         queue.Stay(200);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Jobs_behind_one_that_hangs_are_red_after_15_minutes_even_if_it_is_cancelled(bool cancels)
+    {
+        QueueAlarmScenario queue = new(workerCount: 1) { SuccessTime = 1200 };
+        queue.Send(1);
+        queue.Stay(5);
+        queue.SuccessTime = 0.1;
+        queue.Send(5);
+        queue.Stay(880);
+        if (cancels)
+        {
+            ChangeOldestJob(queue, (jobs, job) => jobs.Cancel(job.Id, queue.Cluster.World.Now));
+        }
+
+        queue.Await(30, Alarm.QueueStalled);
+        queue.Stay(250, Alarm.QueueStalled);
+        queue.Await(60);
+    }
+
+    [Theory]
+    [InlineData("timeout:1h", 2, 1500)]
+    [InlineData("retries:0", 5, 400)]
+    [InlineData("retries:0", 1, 1500)]
+    public void A_job_within_its_timeout_or_with_none_behind_it_and_an_old_backlog_that_drains_are_never_red(
+        string options, int jobCount, double runTime)
+    {
+        QueueAlarmScenario queue = new(workerCount: 1, options) { SuccessTime = runTime };
+        queue.Send(jobCount);
+
+        queue.Stay(1700);
+
+        Assert.InRange(queue.OpenCount, 0, 1);
+    }
+
     private static void Restart(SimCluster cluster, Machine worker, string way, double downSeconds)
     {
         if (way == "kill")

@@ -62,13 +62,13 @@ public sealed class AbsentMemberTests : IDisposable
     }
 
     [Theory]
-    [InlineData("web2", "n: 2 alive, 1 left, 1 stopped, 1 vanished", true)]
+    [InlineData("web2", "n: 2 alive, 1 left, 1 stopped, 1 vanished, 1 alarm", true)]
     [InlineData("", "n: 2 alive, 1 left, 1 vanished", false)]
     public void Top_is_red_for_a_stopped_member_and_not_for_a_vanished_one(string stopped, string summary, bool isBad)
     {
         List<RpcMember> members = Members().FindAll(member => !member.IsExpected || $"{member.Name}" == stopped);
 
-        ScreenRow first = TopLayout.Draw(new TopState("n", members, null, null) { Alarms = new([], []) }, Hour)[0];
+        ScreenRow first = TopLayout.Draw(new TopState("n", members, null, null) { Alarms = new([], []) }.WithMemberAlarms(), Hour)[0];
 
         Assert.Equal(new ScreenRow(summary, isBad ? Colour.Bad : Colour.Good), first);
     }

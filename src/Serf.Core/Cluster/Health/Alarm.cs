@@ -5,13 +5,19 @@ namespace Serf.Cluster.Health;
 
 /// <summary>A present difference between what is wanted and what is (<c>docs/protocol/alarms.md</c>).</summary>
 /// <param name="Kind">One of the constants.</param>
-/// <param name="Name">Of the event, the job or the queue; empty for a command.</param>
+/// <param name="Name">Of the event, the job or the queue; empty for a command, and for members.</param>
 /// <param name="Text">What has happened, and where.</param>
 /// <param name="Reason">Why; may be empty.</param>
 /// <param name="Nodes">Those that need attention, ordered by name; empty if they are not known.</param>
 /// <param name="Id">A batch of the rollout, or the job of a queue that has failed last; empty for none.</param>
 internal sealed record Alarm(string Kind, string Name, string Text, string Reason, List<string> Nodes, string Id = "")
 {
+    public const string NotReady = "not-ready";
+    public const string MemberFailed = "member-failed";
+    public const string MemberStopped = "member-stopped";
+    public const string Clock = "clock";
+    public const string Disk = "disk";
+    public const string OnceBlocked = "once-blocked";
     public const string Rollout = "rollout";
     public const string Version = "version";
     public const string Once = "once";
@@ -53,6 +59,9 @@ internal sealed record Alarm(string Kind, string Name, string Text, string Reaso
 /// <param name="Unanswered">Live members that have not answered, and may have more.</param>
 internal sealed record AlarmReport(List<Alarm> Alarms, List<string> Unanswered)
 {
+    /// <summary>It has the <see cref="MemberAlarms"/>. That of release 1.24 lacks them.</summary>
+    public bool CoversMembers { get; init; }
+
     public TurnReport Turns { get; init; } = TurnReport.Empty;
 
     /// <summary>Those of <see cref="KeptNotices"/>, and the one of the kind <see cref="Alarm.Voters"/>.</summary>

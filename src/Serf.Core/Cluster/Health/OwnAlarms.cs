@@ -4,8 +4,8 @@ using Serf.Cluster.Once;
 namespace Serf.Cluster.Health;
 
 /// <summary>
-/// What one node can tell about the alarms without asking another. The rules in <c>dist/serf-alerts.yml</c> combine
-/// that of all nodes. Names are those of <see cref="Alarm.Name"/>, and may repeat.
+/// What one node can tell about rollouts and jobs without asking another, for its own metrics. Names are those of
+/// <see cref="Alarm.Name"/>, and may repeat.
 /// </summary>
 internal sealed record OwnAlarms
 {

@@ -18,6 +18,11 @@ internal static class Remedies
     public const string RepeatOrRun = "Repeat its command, or run: ";
     public const string OutageFirst = "If an outage is the cause, mend that first";
     public const string IfNoOutage = "Only if there is none, ";
+    public const string OfUnjoinedNode = "Start its peers, or let it reach them";
+    public const string OfDisk = "Free space on that disk, or repair it. The agent then recovers by itself";
+    public const string OfClock = "Set the clock there, for example with: timedatectl set-ntp true";
+    public const string OfMissingVoters = "Start them. If most are gone for good: serf once -reset-voters";
+
     public const string OfStalledQueue = "Kill the handler's process if it hangs. Give it the option timeout:, within "
         + "which a long job raises no alarm. To see on a worker what runs: serf handlers";
 
@@ -50,6 +55,10 @@ internal static class Remedies
         return $"Run it again on a server: serf once {key} -- COMMAND    "
             + $"If it was removed: serf once -forget {Word(failure.Name, "NAME")}";
     }
+
+    public static string OfMissing(List<string> nodes) => nodes is [{ } only]
+        ? $"Start it, or repair its network. If it is gone for good: serf force-leave -prune {Word(only, "NODE")}"
+        : "Start them, or repair their network. For each that is gone for good: serf force-leave -prune NODE";
 
     public static string OfFailedJobs(string queue) =>
         $"Mend the cause, and run: serf queue -retry-failed {Word(queue, "NAME")}    "

@@ -9,6 +9,7 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Turns;
 using Serf.Primitives;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Rpc.Server;
 
@@ -16,7 +17,8 @@ namespace Serf.Rpc.Server;
 /// Asks all members for their summaries when a client wants the alarms, and shares the result among the clients
 /// (<c>docs/protocol/alarms.md</c>). It has no timer, so it costs nothing while nobody looks. On the node's thread.
 /// </summary>
-internal sealed class AlarmSurvey(SerfNode node, IHostClock clock) : IResultSink
+/// <param name="notReadyReason">Why the node has not joined its cluster, or is leaving; otherwise null.</param>
+internal sealed class AlarmSurvey(SerfNode node, IHostClock clock, Func<string?> notReadyReason) : IResultSink
 {
     // Clients wait for the survey. A member that is slower is listed as unanswered, and its last summary stands.
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
@@ -27,22 +29,27 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock) : IResultSink
     // However large the cluster is, this node asks 20 members per second on average.
     private static readonly TimeSpan _lifetimePerMember = TimeSpan.FromMilliseconds(50);
 
+    // Prometheus scrapes all nodes, all the time. For that, each asks only 4 members per second.
+    private static readonly TimeSpan _scrapeLifetimePerMember = TimeSpan.FromMilliseconds(250);
+
     private readonly List<Action<AlarmReport>> _clients = [];
     private readonly SortedDictionary<string, EventReport> _reports = new(StringComparer.Ordinal);
     private readonly TurnSurvey _turns = new();
     private SortedDictionary<string, NodeSummary> _summaries = new(StringComparer.Ordinal);
     private AlarmReport _last = new([], []);
     private Instant _validUntil = Instant.LongAgo;
+    private Instant _validForScrapesUntil = Instant.LongAgo;
     private List<KeptStatus> _keptBefore = [];
     private int _openRoundCount;
     private bool _hasAskedTurns;
 
     /// <param name="found">Called once, at once or later.</param>
-    public void Ask(Action<AlarmReport> found)
+    /// <param name="isScrape">An older survey will do.</param>
+    public void Ask(Action<AlarmReport> found, bool isScrape = false)
     {
-        if (clock.Now < _validUntil)
+        if (clock.Now < _validUntil || (isScrape && clock.Now < _validForScrapesUntil))
         {
-            found(WithQueues(_last));
+            found(Completed(_last));
             return;
         }
 
@@ -113,15 +120,37 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock) : IResultSink
 
         TimeSpan lifetime = members.Count * _lifetimePerMember;
         _validUntil = clock.Now + (lifetime > _lifetimeMin ? lifetime : _lifetimeMin);
+        _validForScrapesUntil = clock.Now + (members.Count * _scrapeLifetimePerMember);
         List<Action<AlarmReport>> clients = [.. _clients];
         _clients.Clear();
-        AlarmReport report = WithQueues(_last);
+        AlarmReport report = Completed(_last);
         clients.ForEach(client => client(report));
     }
 
     // These need no survey, and in a large cluster they would be as late as the shared one.
-    private AlarmReport WithQueues(AlarmReport report) =>
-        report with { Alarms = [.. report.Alarms, .. QueueAlarms.Of(node.QueueConditions(clock.Now))] };
+    private AlarmReport Completed(AlarmReport report) => report with
+    {
+        Alarms = [.. OfMembers(), .. report.Alarms, .. QueueAlarms.Of(node.QueueConditions(clock.Now))],
+        CoversMembers = true,
+    };
+
+    private List<Alarm> OfMembers()
+    {
+        List<MemberInfo> members = [.. node.Members(), .. node.FailedBefore(clock.Now)];
+        string? reason = notReadyReason();
+        return new MemberAlarms($"{node.Name}")
+        {
+            NotReadyReason = reason,
+            IsLeaving = reason == RpcNames.Leaving,
+            Missing = members.FindAll(member => member.IsExpected && member.Name != node.Name).ConvertAll(AsMissing),
+            DiskErrors = node.Health.DiskErrors(),
+            WrongClocks = node.Health.WrongClocks(clock.Now),
+            MissingVoters = node.OnceStats().FirstOrDefault(static one => one.Key == "missing_voters").Value,
+        }.List();
+    }
+
+    private static MissingMember AsMissing(MemberInfo member) =>
+        new($"{member.Name}", member.Status == MemberStatus.Failed, member.Since, member.Reason);
 
     private bool HasUnknownRollout(EventReport report) => SummaryIn(report) is { } summary
         && summary.Begun.Exists(rollout => !_keptBefore.Exists(status => status.Name == rollout.Name));

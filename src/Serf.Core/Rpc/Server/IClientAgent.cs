@@ -78,6 +78,9 @@ internal interface IClientAgent
     /// <inheritdoc cref="AlarmSurvey.Ask"/>
     void FindAlarms(Action<AlarmReport> found) => found(new([], []));
 
+    /// <summary>The same for the metrics, for which an older survey will do.</summary>
+    void FindAlarmsForScrape(Action<AlarmReport> found) => FindAlarms(found);
+
     /// <summary>Waits only for this node's handler thread. On the node's thread.</summary>
     /// <param name="found">Called once.</param>
     void FindOwnAlarms(Action<OwnAlarms> found) => found(new());

@@ -67,7 +67,8 @@ internal sealed partial class HandlerLoop
     /// Describes all configured handlers, in the order of the configuration. A handler has a further entry
     /// for each further job that it runs, and a removed handler stays until its job has ended.
     /// </summary>
-    private List<HandlerState> Describe(HandlerScheduler scheduler)
+    /// <param name="timeoutMilliseconds">That of a handler without its own; 0 for none.</param>
+    public static List<HandlerState> Describe(HandlerScheduler scheduler, long timeoutMilliseconds)
     {
         List<HandlerQueue> shown = [.. scheduler.Table.Queues];
         shown.RemoveAll(static queue =>
@@ -87,8 +88,8 @@ internal sealed partial class HandlerLoop
             queue is { TakesJobs: true, Running: UserEvent heldJob } ? heldJob.Id.ToString() : "")
         {
             BegunAt = queue.BegunAt,
-            HasJobTimeout =
-                queue is { TakesJobs: true, Running: UserEvent run } && TimeoutOf(queue.OptionsFor(run)) > 0,
+            HasJobTimeout = queue is { TakesJobs: true, Running: UserEvent run }
+                && (queue.OptionsFor(run).Timeout?.TotalMilliseconds ?? timeoutMilliseconds) > 0,
             WithFiles = queue.Claim?.Event.Id,
             Queues = queue.SlotNumber == 0 ? queue.Slot?.Names : null,
         });
@@ -97,7 +98,7 @@ internal sealed partial class HandlerLoop
     /// <summary>Brings <see cref="States"/> up to date.</summary>
     public void UpdateStates(long now)
     {
-        _states = Describe(Scheduler);
+        _states = Describe(Scheduler, TimeoutMilliseconds);
         _hasUpdates = false;
         _shownChangeCount = Scheduler.ChangeCount;
         _shownAt = now;

@@ -92,6 +92,31 @@ public sealed class ResultCollectorTests
     }
 
     [Fact]
+    public void An_overdue_server_is_missing_and_is_not_reaped_until_it_is_removed()
+    {
+        SerfOptions servers = _ours with
+        {
+            ReconnectTimeout = TimeSpan.FromSeconds(30), MissesServers = true, Lifetime = NodeLifetime.Lasting,
+        };
+        ClusterWorld world = ClusterWorld.Joined(3, seed: 1, servers);
+        world.Kill(world.Hosts[2]);
+        world.Run(120);
+        SerfHost asker = world.Hosts[0];
+        Assert.Equal("n0=Ended n1=Ended n2=Down", Ask(world, asker));
+        Assert.Equal(SerfEventKind.MemberFailed, Kinds(asker)[^1]);
+
+        world.Hosts[1].ForceLeave("n2", prune: false);
+        world.Run(120);
+
+        Assert.Equal("n0=Ended n1=Ended", Ask(world, asker));
+        Assert.All(
+            world.Hosts,
+            host => Assert.Equal([SerfEventKind.MemberFailed, SerfEventKind.MemberLeave, SerfEventKind.MemberReap], Kinds(host)[^3..]));
+
+        static List<SerfEventKind> Kinds(SerfHost host) => [.. host.Delivered.OfType<MemberEvent>().Select(one => one.Kind)];
+    }
+
+    [Fact]
     public void A_node_that_joins_meanwhile_runs_its_handlers()
     {
         ClusterWorld world = ClusterWorld.Joined(2, seed: 1, _ours);

@@ -316,6 +316,16 @@ public sealed class DelayCombinationTests
             .FirstOrDefault(static one => one is not null);
 
         Assert.Matches(@"^no room in work queue 'mail': 0 jobs are open, \d+ are delayed", rejection?.Text);
+        Assert.Equal("Queue mail: no room, so further delayed jobs are refused", Alarms().Single().Text);
+
+        // Ordinary jobs keep a quarter of the room.
+        _mail.Cluster.Agents.ToList().ForEach(agent => agent.Enter(node => node.Jobs.SetDraining(true, _mail.Now)));
+        int count = Enumerable.Range(0, 100)
+            .TakeWhile(_ => _mail.TrySend(_mail.Order(0) with { Payload = new byte[8000] }).Rejection is null).Count();
+        Assert.InRange(count, 14, 17);
+        Assert.Equal("Queue mail: no room, so new jobs are refused", Alarms().Single().Text);
+
+        List<Alarm> Alarms() => QueueAlarms.Of(_mail.Sender.Agent!.Host.Serf.QueueConditions(_mail.Now));
     }
 
     [Fact]

@@ -14,7 +14,8 @@ internal static class HandlerAnswers
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(60);
 
     /// <summary>The handlers after everything that was passed to them so far.</summary>
-    public static IReadOnlyList<HandlerState> Ask(this HandlerRunner runner) => runner.Ask(HandlerLoop.Describe);
+    public static IReadOnlyList<HandlerState> Ask(this HandlerRunner runner) =>
+        runner.Ask(static scheduler => HandlerLoop.Describe(scheduler, timeoutMilliseconds: 0));
 
     public static long? Skip(this HandlerRunner runner, string command) => runner.Ask(runs => runs.Skip(command));
 

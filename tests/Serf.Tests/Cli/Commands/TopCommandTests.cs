@@ -185,11 +185,21 @@ public sealed class TopCommandTests
     {
         TopState state = new("web1", [Member("web1", "alive")], null, null) { MissingVoters = "db1, db\e2" };
 
-        List<ScreenRow> rows = TopLayout.Draw(state, Now);
+        List<ScreenRow> rows = TopLayout.Draw(state.WithMemberAlarms(), Now);
 
-        Assert.Equal((Colour.Bad, "ONCE IS BLOCKED"), (rows[0].Colour, rows[2].Text));
-        Assert.StartsWith("missing voters: db1, db", rows[3].Text, StringComparison.Ordinal);
-        Assert.DoesNotContain('\e', rows[3].Text);
+        Assert.Equal((Colour.Bad, "serf once is blocked"), (rows[0].Colour, rows[3].Text));
+        Assert.StartsWith("- missing voters: db1, db", rows[4].Text, StringComparison.Ordinal);
+        Assert.DoesNotContain('\e', rows[4].Text);
+    }
+
+    [Fact]
+    public void Only_an_agent_without_alarms_about_members_is_second_guessed()
+    {
+        TopState state = new("web1", [Member("db1", "failed"), Member("web1", "alive")], null, null);
+
+        Assert.False(state.WithMemberAlarms().IsOk);
+        Assert.False((state with { Alarms = new([], []) }).WithMemberAlarms().IsOk);
+        Assert.True((state with { Alarms = new([], []) { CoversMembers = true } }).WithMemberAlarms().IsOk);
     }
 
     [Fact]
@@ -278,15 +288,15 @@ public sealed class TopCommandTests
     };
 
     [Theory]
-    [InlineData("wrong\e key", "web1: not joined, 1 alive", "NOT JOINED|wrong\\x1b key")]
-    [InlineData("leaving", "web1: leaving the cluster, 1 alive", "ALIVE  ADDRESS         TAGS|web1")]
+    [InlineData("wrong\e key", "web1: not joined, 1 alive, 1 alarm", "web1 has not joined its cluster|- wrong\\x1b key")]
+    [InlineData("leaving", "web1: leaving the cluster, 1 alive, 1 alarm", "web1 is leaving its cluster|")]
     public void A_node_that_is_not_ready_says_so_first(string obstacle, string summary, string table)
     {
         TopState state = new("web1", [Member("web1", "alive")], null, null) { NotReadyReason = obstacle };
 
-        List<ScreenRow> rows = TopLayout.Draw(state, Now);
+        List<ScreenRow> rows = TopLayout.Draw(state.WithMemberAlarms(), Now);
 
         Assert.Equal((summary, Colour.Bad), (rows[0].Text, rows[0].Colour));
-        Assert.StartsWith(table, $"{rows[2].Text}|{rows[3].Text}", StringComparison.Ordinal);
+        Assert.StartsWith(table, $"{rows[3].Text}|{rows[4].Text}", StringComparison.Ordinal);
     }
 }

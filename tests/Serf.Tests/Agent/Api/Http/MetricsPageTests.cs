@@ -1,6 +1,7 @@
 using System;
 using System.Globalization;
 using System.Linq;
+using Serf.Agent.Api.Http.Endpoints;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Health;
 using Serf.Cluster.Members;
@@ -143,6 +144,17 @@ public sealed class MetricsPageTests
         Assert.Equal([@"{name=""backup""} 9"], Series("serf_once_last_success_timestamp_seconds"));
         Assert.Equal([@"{name=""mail""} 1.5"], Series("serf_once_last_failure_timestamp_seconds"));
         Assert.Empty(Series("serf_once_period_seconds"));
+    }
+
+    [Fact]
+    public void A_failed_run_of_a_job_that_is_tried_again_is_no_error()
+    {
+        RunTotals runs = new();
+
+        runs.Add("work", new RunOutcome("exit status 1"), isRetriedJob: true);
+        runs.Add("work", new RunOutcome("exit status 1"));
+
+        Assert.Equal(new RunTotal(Runs: 2, Failures: 2, Errors: 1, default), runs.ToArray().Single().Value);
     }
 
     [Fact]
