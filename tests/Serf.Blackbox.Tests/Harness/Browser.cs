@@ -50,6 +50,21 @@ public sealed class Browser : IDisposable
 
     public void Open(string address) => Call("Page.navigate", new() { ["url"] = address });
 
+    /// <summary>Sets the size of the page itself, which a window cannot make as small as a telephone's.</summary>
+    public void Resize(int width, int height) => Call(
+        "Emulation.setDeviceMetricsOverride",
+        new() { ["width"] = width, ["height"] = height, ["deviceScaleFactor"] = 1, ["mobile"] = false });
+
+    /// <summary>Saves a picture of the page in the directory <c>SERF_SCREENSHOTS</c>, if that is set.</summary>
+    public void Photograph(string name)
+    {
+        if (Environment.GetEnvironmentVariable("SERF_SCREENSHOTS") is { Length: > 0 } directory)
+        {
+            byte[] picture = Convert.FromBase64String((string)Call("Page.captureScreenshot")["data"]!);
+            File.WriteAllBytes(Path.Combine(directory, name + ".png"), picture);
+        }
+    }
+
     /// <returns>The value of an expression in JavaScript; null for undefined.</returns>
     public JsonNode? Evaluate(string expression)
     {

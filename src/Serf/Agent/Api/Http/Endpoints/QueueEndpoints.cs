@@ -1,6 +1,8 @@
 using System;
 using System.Collections.Generic;
+using System.Text;
 using Serf.Agent.Json;
+using Serf.Cluster;
 using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
@@ -48,6 +50,13 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
         return request.Reply(json.EndArray().Key("more"u8).Bool(hasMore).EndObject());
     }
 
+    /// <summary>For a client that asks its user before it retries or clears them.</summary>
+    public HttpError? ListFailedIds(HttpRequest request) =>
+        request.Parameters.Rest() ?? ErrorOf(Queues(request).FindQueue(request.Name)) ?? request.Reply(
+            BeginList(request).Key("ids"u8)
+                .Texts(Queues(request).FailedIds(request.Name, only: null).ConvertAll(static id => $"{id}"))
+                .EndObject());
+
     public HttpError? Show(HttpRequest request) => request.Parameters.Rest()
         ?? ErrorOf(Queues(request).FindJob($"{request.Name}", out JobInfo? job, out JobEnd? end))
         ?? request.Reply(job is null ? QueueJson.Job(new(), end!) : QueueJson.Job(new(), job));
@@ -58,8 +67,13 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
 
     public HttpError? RetryAll(HttpRequest request)
     {
+        if (ReadIds(request, out HashSet<EventId>? only) is { } mistake)
+        {
+            return mistake;
+        }
+
         List<NamedJob> failed =
-            Jobs.List(request.Name, JobPhase.Failed, int.MaxValue).ConvertAll(static job => new NamedJob($"{job.Id}"));
+            Queues(request).FailedIds(request.Name, only).ConvertAll(static id => new NamedJob($"{id}"));
         return request.Parameters.Rest() ?? ErrorOf(Queues(request).FindQueue(request.Name)) ?? Change(
             request,
             (queues, done) => queues.Retry(failed, result => done(Counted(result))),
@@ -92,9 +106,9 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
             static (json, result) => QueueJson.Cleared(json, result.Change));
     }
 
-    public HttpError? ClearFailed(HttpRequest request) => Change(
+    public HttpError? ClearFailed(HttpRequest request) => ReadIds(request, out HashSet<EventId>? only) ?? Change(
         request,
-        (queues, done) => queues.ClearFailed(request.Name, done),
+        (queues, done) => queues.ClearFailed(request.Name, done, only),
         static (json, result) => QueueJson.Cleared(json, result.Change));
 
     public HttpError? Delete(HttpRequest request) =>
@@ -110,6 +124,29 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
             request,
             (queues, done) => queues.SkipHandler(command, done),
             static (json, result) => QueueJson.Skipped(json, result.Change.Count, result.Names));
+    }
+
+    /// <param name="ids">Those in the body, one on each line; null without a body.</param>
+    private static HttpError? ReadIds(HttpRequest request, out HashSet<EventId>? ids)
+    {
+        ids = null;
+        if (request.Body is null)
+        {
+            return null;
+        }
+
+        ids = [];
+        foreach (string line in Encoding.UTF8.GetString(request.Body).TrimEnd().Split('\n'))
+        {
+            if (!EventId.TryParse(line.Trim(), out EventId id))
+            {
+                return new HttpError(400, "the body must be empty, or have one job ID on each line");
+            }
+
+            ids.Add(id);
+        }
+
+        return null;
     }
 
     private static HttpError? ErrorOf(Refusal? refusal) => refusal?.Kind switch
