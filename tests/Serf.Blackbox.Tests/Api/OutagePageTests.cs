@@ -103,8 +103,8 @@ public sealed class OutagePageTests : CommandCluster
     public void Many_alarms_leave_room_to_work_and_a_cancellation_names_the_member_that_is_down()
     {
         Require.Browser();
-        Agent web = Node("web", null, "-event-handler=one:mail,one:thumbs,one:hooks,retries:0=echo no database; exit 1");
-        Agent other = Node("other", web);
+        Agent web = Node("web", null, AllowsAnna, "-event-handler=one:mail,one:thumbs,one:hooks,retries:0=echo no database; exit 1");
+        Agent other = Node("other", web, AllowsAnna);
         Assert.Equal(1, web.Cli("deploy", $"-sign={PathOf("anna")}", "-batch=1", "app", "v1", "--", "false").ExitCode);
         Array.ForEach(["mail", "thumbs", "hooks"], queue => web.Cli("event", "-wait", queue, "a"));
         other.Process.Send(Signal.Kill);

@@ -55,6 +55,18 @@ public sealed class AbsentMemberTests : IDisposable
     }
 
     [Fact]
+    public void Only_a_client_that_deploys_leaves_out_an_overdue_server()
+    {
+        _server.MemberList[^1] = _server.MemberList[^1] with { IsOverdue = true };
+        using RpcClient client = RpcClient.Connect(_server.Address, "");
+        Assert.Contains(client.MembersOfCluster(), member => member is { IsOverdue: true, IsExpected: true });
+
+        client.OmitsOverdue = true;
+
+        Assert.DoesNotContain(client.MembersOfCluster(), member => member.IsExpected);
+    }
+
+    [Fact]
     public void A_client_that_asks_for_no_details_gets_none()
     {
         using RpcClient client = RpcClient.Connect(_server.Address, "");

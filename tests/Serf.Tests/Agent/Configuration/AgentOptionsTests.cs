@@ -516,6 +516,7 @@ public sealed class AgentOptionsTests : IDisposable
         Assert.Equal(
             (4, 5, 6),
             (serf.ReconnectInterval.Seconds, serf.ReconnectTimeout.Seconds, serf.TombstoneTimeout.Seconds));
+        Assert.Equal((false, true), (serf.MissesServers, Load().ToSerfOptions().MissesServers));
         Assert.Equal((7, 3), (serf.BroadcastTimeout.Seconds, serf.ProtocolVersion));
         Assert.Equal((false, true), (serf.NameConflictResolution, serf.ValidateNodeNames));
     }
