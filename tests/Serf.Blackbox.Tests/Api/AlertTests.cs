@@ -46,7 +46,8 @@ public sealed class AlertTests : DeployCluster
         Machine web2 = Scraped("web2");
         string prometheus = StartPrometheus(web1);
         Browser browser = Keep(new Browser(PathOf("browser")));
-        browser.Open($"http://{web1.Address}:{HttpPort.Port}/");
+        browser.Open(web1.Run("dashboard").Trim());
+        string token = (string)JsonNode.Parse(web1.Run("dashboard", "-format=json"))!["token"]!;
         Ship(web1, "v1");
         AwaitAll("", "");
 
@@ -66,7 +67,7 @@ public sealed class AlertTests : DeployCluster
 
         void AwaitAll(string kinds, string alerts)
         {
-            using HttpPort agent = new(web1.Address);
+            using HttpPort agent = new(web1.Address, token);
             using HttpPort monitor = new(prometheus);
             string colour = kinds.Length == 0 ? "green" : "red";
             string wanted = $"agent: {kinds}; top: {colour} {kinds}; page: {colour}; alerts: {alerts}";

@@ -398,6 +398,23 @@ public sealed class QueueAlarmTests
         Assert.InRange(queue.OpenCount, 0, 1);
     }
 
+    [Fact]
+    public void After_a_restart_the_rate_says_how_little_time_it_covers()
+    {
+        QueueAlarmScenario queue = new(workerCount: 1);
+        queue.Send(3);
+        queue.Stay(10);
+        Assert.Null(Counted());
+
+        queue.Cluster.Restart(queue.Sender.Agent!, isOrderly: true, downSeconds: 1);
+        queue.Stay(30);
+        Assert.InRange(Counted()!.Value, 1, 30);
+        queue.Stay(60);
+        Assert.Null(Counted());
+
+        int? Counted() => queue.Sender.Agent!.Host.Serf.Jobs.Summarize(queue.Cluster.World.Now).Single().CountedSeconds;
+    }
+
     private static void Restart(SimCluster cluster, Machine worker, string way, double downSeconds)
     {
         if (way == "kill")

@@ -22,7 +22,11 @@ internal sealed class QueueConditions(
         foreach (JobQueue queue in table.Queues)
         {
             queue.Grace.RecordStart(now);
-            queue.Rate.RecordRestart(now);
+            if (table.Completions.Count > 0)
+            {
+                queue.Rate.RecordRestart(now);
+            }
+
             foreach (Job job in queue.Open)
             {
                 queue.Streak.Record(job, JobState.New, now);
