@@ -30,6 +30,9 @@ internal sealed partial class SimHost
 
     void ISerfEffects.MemberChanged(SerfEventKind kind, MemberInfo member) => _lastEvents[member.Name] = kind;
 
+    private bool IsUnreaped(MemberInfo member) =>
+        _lastEvents.TryGetValue(member.Name, out SerfEventKind kind) && kind != SerfEventKind.MemberReap;
+
     private void Hear(MemberEvent memberEvent)
     {
         _world.Report.See(memberEvent.Kind switch
@@ -59,7 +62,9 @@ internal sealed partial class SimHost
         }
 
         _isTold = false;
-        IReadOnlyList<MemberInfo> members = Serf.Members();
+
+        // An overdue server has left the table, but stays in the list of those who have heard of it.
+        IReadOnlyList<MemberInfo> members = [.. Serf.Members(), .. Serf.FailedBefore(_world.Now).FindAll(IsUnreaped)];
         Require(_view.Compare(members));
         Require(_balancerView.Compare(members));
         if (_callCount % CallsBetweenViews != 0)
