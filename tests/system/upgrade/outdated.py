@@ -72,6 +72,7 @@ def run_beside(cluster: Cluster, new: Program, ledger: Ledger) -> None:
     cluster.set_up()
     cluster.await_agreement()
     server.run("once", "-of=3", "before", "--", "true")
+    wait_for("all three stores vote", lambda: "n1, n2, n3" in server.run("info"))
     _run_job(server, ledger, "before")
     check_new_client(server, new)
     cluster.replace(new, server, second)

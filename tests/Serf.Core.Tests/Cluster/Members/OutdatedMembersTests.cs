@@ -70,6 +70,28 @@ public sealed class OutdatedMembersTests
     }
 
     [Fact]
+    public void An_outdated_voter_keeps_its_place_until_it_is_removed()
+    {
+        Machine old = _cluster.Add();
+        _cluster.Machines.ForEach(static machine => machine.Lifetime = NodeLifetime.Lasting);
+        StartAll();
+        Assert.Equal("Won", Call("before"));
+
+        old.Kill();
+        _ = AddOld(old, minor: 23);
+        _cluster.Run(60);
+        Assert.Equal("n0, n1, n2", $"{_worker.Set}");
+
+        old.Kill();
+        _cluster.Run(60);
+        _worker.Remove(old, prune: false);
+        _cluster.Run(20);
+
+        Assert.Equal("n0, n1", $"{_worker.Set}");
+        Assert.Equal(("Taken", "Won"), (Call("before"), Call("after")));
+    }
+
+    [Fact]
     public void A_member_without_a_store_blocks_nothing()
     {
         _ = AddOld(_cluster.Add(OnceMachineKind.WithoutStore));
