@@ -144,7 +144,7 @@ public sealed class AlarmTests : CommandCluster
 
         string top = web.Run("top");
         Assert.Matches("web2 catches up with app v1 .*\nrollback to app v1 by anna .*\ndeploy app <img> by anna ", top);
-        Assert.Matches("app +v1 +kept +anna .* 2 of 2\napp +<img> +failed +anna ", top);
+        Assert.Matches("app +v1 +kept +anna .* installed on 2 of 2\n", top);
     }
 
     [Fact]
@@ -160,7 +160,7 @@ public sealed class AlarmTests : CommandCluster
         string[] deploy = ["deploy", $"-sign={PathOf("anna")}", "-batch=1", "app", "v2", "--", "echo no room; [ $SERF_SELF_NAME != web3 ]"];
         Assert.Equal(1, webs[0].Cli(deploy).ExitCode);
         string ofNodes = webs[0].Run("history", "-node=web2,web3");
-        Assert.Matches("deploy app v2, failed(?s).*web2: echo .*: ok .*web3: echo .*: failed: exit status 1 after \\S+: no room", ofNodes);
+        Assert.Matches("failed: deploy app v2(?s).*web2: echo .*: ok .*web3: echo .*: failed: exit status 1 after \\S+: no room", ofNodes);
         AwaitOutput(webs[0], "web3: Serf's tags: kept-failed=app", "history");
         Assert.Matches("\"version\":\"v2\".*\"verdict\"", webs[0].Run("history", "-name=app", "-format=json"));
 

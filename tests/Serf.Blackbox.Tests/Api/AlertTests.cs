@@ -155,7 +155,7 @@ public sealed class AlertTests : DeployCluster
         AwaitSeries(first, Metrics, """serf_rollout_failed{name=""} 1""");
         Machine second = webs.Single(web => web != first);
         AwaitSeries(second, Metrics, """serf_rollout_missed{name=""} 1""");
-        AwaitMatch(second, 0, ": failed, 0 of", "history");
+        AwaitMatch(second, 0, "failed: command .*, 0 of", "history");
         ShutDown(second, first);
         AwaitSeries(Boot(second), Metrics, """serf_rollout_missed{name=""} 1""");
 

@@ -27,7 +27,7 @@ public sealed class DeployViewTests : CommandCluster
 
         Assert.Equal(1, Deploy("-before=exit 3", $"-file={Write("code", "v3")}", "shop", "v3", "--", "true"));
         browser.AwaitText("#timeline .alarm", "Migration for shop v3 by anna\n✕ 1 failed");
-        AwaitOutput(web, "command by anna: migration for shop v3: exit 3", "top");
+        AwaitOutput(web, "migration for shop v3 by anna: exit 3", "top");
         browser.AwaitText("#kept-list > li", "✕ shop v1");
         browser.AwaitText("#alarms .remedy", "serf rollback shop");
         browser.Click("#alarms button");

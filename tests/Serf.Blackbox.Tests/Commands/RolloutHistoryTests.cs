@@ -17,8 +17,8 @@ public sealed class RolloutHistoryTests : CommandCluster
         const string Check = "-check=echo status $((499 + 1)); [ $SERF_SELF_NAME != web3 ]";
         CliResult run = RunAsAnna(webs[0], "-batch=1", "-check-timeout=2s", Check, $"-file={PathOf("app")}", "echo installed");
         Assert.Equal(1, run.ExitCode);
-        const string Entry = @"rollout +command echo installed, with the check .*, from web1, signed by anna, on web2, web3: "
-            + @"failed, 1 of 2 nodes succeeded, 1 not begun \(\S+\)\n +web3: check not passed.*\n +web3 \| status 500\n";
+        const string Entry = @"rollout +failed: command echo installed, signed by anna, 1 of 2 nodes succeeded, 1 not begun \(\S+\)\n"
+            + @" +web3: check not passed.*\n +web3 \| status 500\n +from web1, on web2, web3, with the check .*\n";
 
         AwaitOutput(webs[1], "1 not begun", "history");
         Assert.Matches($@"^\S+ \S+ +{Entry}$", webs[1].Run("history", "-name=run"));
@@ -34,8 +34,8 @@ public sealed class RolloutHistoryTests : CommandCluster
     }
 
     [Theory]
-    [InlineData(Signal.Kill, ": no verdict after 1 of 2 nodes began")]
-    [InlineData(Signal.Interrupt, ": stopped, 0 of 1 nodes succeeded, 1 not begun")]
+    [InlineData(Signal.Kill, "no verdict: command .* after 1 of 2 nodes began")]
+    [InlineData(Signal.Interrupt, "stopped: command .*, 0 of 1 nodes succeeded, 1 not begun")]
     public void A_rollout_whose_client_is_ended_is_not_ok(Signal signal, string state)
     {
         Agent[] webs = Webs(2);
@@ -45,6 +45,6 @@ public sealed class RolloutHistoryTests : CommandCluster
         run.Send(signal);
         run.WaitForExit(Patience);
 
-        AwaitOutput(webs[0], state, "history");
+        Eventually.True($"the history shows {state}", Patience, () => Regex.IsMatch(webs[0].Run("history"), state));
     }
 }

@@ -97,7 +97,9 @@ public sealed class StoredDirectoryTests : BlackboxTest
         }
 
         string[] Runs() => [.. Recorded("ledger").Where(static run => run != "mail delayed").Order(StringComparer.Ordinal)];
-        Eventually.True("the jobs run", Eventually.Patience, () => Runs().Length >= expected.Count, () => string.Join(", ", Runs()) + DescribeAll());
+
+        // A store before 1.19 does not say that its node was alone, so the workers wait a minute for other members.
+        Eventually.True("the jobs run", 3 * Eventually.Patience, () => Runs().Length >= expected.Count, () => string.Join(", ", Runs()) + DescribeAll());
         Assert.Equal(expected.Order(StringComparer.Ordinal), Runs());
     }
 

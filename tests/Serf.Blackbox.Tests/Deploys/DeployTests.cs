@@ -80,7 +80,7 @@ public sealed class DeployTests : DeployCluster
         Assert.All(versions, one => Assert.InRange((long)one!["time"]!, start, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
         using HttpPort port = web1.SignIn();
         Assert.Equal(listed.ToJsonString(), JsonNode.Parse(port.Get("/v1/kept").Body)!.ToJsonString());
-        AwaitMatch(web1, 0, "rollout deploy app latest, .*signed by anna, on web1, web2, .*: failed", "history");
+        AwaitMatch(web1, 0, "rollout failed: deploy app latest, signed by anna(?s).*on web1, web2, ", "history");
     }
 
     [Fact]

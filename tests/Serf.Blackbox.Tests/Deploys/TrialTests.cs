@@ -67,7 +67,7 @@ public sealed class TrialTests : DeployCluster
 
         AssertEnds(1, "-before has failed", Anna(web, "deploy", "-before=echo no such column; false", "app", "v2", "--", "true"));
         AwaitMatch(web, 0, "(?s)Rollout of app v2 failed.*no such column", "top");
-        AwaitMatch(web, 0, "deploy app v2, failed(?s).*no such column", "history", "-name=app");
+        AwaitMatch(web, 0, "failed: deploy app v2(?s).*no such column", "history", "-name=app");
 
         SerfProcess deploy = BeginAs("anna", web, "deploy", "app", "v3", "--", "echo begun; sleep 600");
         deploy.WaitForOutput("web | begun");
@@ -97,7 +97,7 @@ public sealed class TrialTests : DeployCluster
         Ship(web1, "v1");
         AssertEnds(0, "(?s)on trial.*\nTook ", Try(web1, "v2", "-node=web2"));
         AwaitMatch(web1, 1, "v2 +trial", "kept", "app");
-        AwaitMatch(web1, 0, "deploy app v2, ok.*\\n +a trial", "history", "-name=app");
+        AwaitMatch(web1, 0, "ok: trial of app v2.*\\n +a trial", "history", "-name=app");
 
         AssertEnds(0, "this ends the trial of v2 on web2", Try(web1, "v3", "-node=web2"));
         web2.Run("tags", "-set", "role=db");

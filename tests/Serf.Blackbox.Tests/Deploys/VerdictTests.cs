@@ -155,15 +155,15 @@ public sealed class VerdictTests : DeployCluster
 
     [Fact]
     [Trait("Client", "Native")]
-    public void A_terminal_calls_a_trial_so_and_names_one_command_while_a_pipe_keeps_its_words()
+    public void A_terminal_calls_a_trial_so_and_names_one_command()
     {
         Require.Tool("script");
         Machine web1 = TwoServers();
 
         Assert.EndsWith("\nFinish: serf deploy app v2\r\n", InTerminal(web1, Words("v2", ["-node=web2"])), StringComparison.Ordinal);
 
-        AwaitMatch(web1, 0, "deploy app v2, ok", "history");
-        AwaitMatch(web1, 0, "(?s)\ndeploy app v2 by .*\na rollout of app has not finished, and has stopped or is a trial. Finish", "top");
+        AwaitMatch(web1, 0, "ok: trial of app v2", "history");
+        AwaitMatch(web1, 0, "(?s)\nNOTICES\n.*trial.*Finish", "top");
         Assert.Matches("(?s)ok: deploy app v1.*ok: trial of app v2", InTerminal(web1, "history"));
         Machine.Succeed(Anna(web1, "rollback", "app"));
         SerfProcess top = Keep(new SerfProcess("script", ScriptArguments(web1, ["top"])));

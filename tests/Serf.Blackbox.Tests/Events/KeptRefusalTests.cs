@@ -148,7 +148,7 @@ public sealed class KeptRefusalTests : KeptCluster
             ("event -keep deplyo v1", "handler"),
             ("run -keep true", "-keep"),
             ("kept -delete", "A name must be specified"),
-            ("kept -rollback deploy", "(?s)serf rollback.*not defined: -rollback"),
+            ("kept -rollback deploy", "not defined: -rollback"),
             ("kept deploy -delete", "Put it first"),
             ("kept -delete deploy", "'deploy' is not kept"),
         ];

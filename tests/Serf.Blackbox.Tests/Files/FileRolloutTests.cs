@@ -94,7 +94,7 @@ public sealed class FileRolloutTests : FileCluster
         Assert.Equal(port.Await("\"last\""), port.Records.Single());
         aware.Await("\"last\"");
         Assert.Matches("""^.*"files":"fetch".*\n.*"files":"run".*\n.*"event":"run".*\n.*"last".*$""", string.Join('\n', aware.Records[..4]));
-        AssertEnds(0, @"^.* rollout +deploy v1, from ci, on web: ok, 1 of 1 .*\n.* event +deploy last", web.Cli("history", "-name=deploy"));
+        AssertEnds(0, @"^.* rollout +ok: deploy v1, 1 of 1 .*\n +from ci, on web\n.* event +deploy last", web.Cli("history", "-name=deploy"));
         AssertEnds(0, "^.*\"fetch\".*\n.*\"fetch-run\".*\n.*\"event\"", web.Cli("history", "-name=deploy", "-format=json"));
         object? first = client.Receive(hasBody: true).Body!["Payload"];
         Assert.Equal("last", first as string ?? System.Text.Encoding.UTF8.GetString((byte[])first!));
