@@ -37,11 +37,9 @@ def read_permits(path: Path, last_release: str, release_page: Path) -> list[Perm
         elif line.startswith("#"):
             continue
         elif not line[0].isspace():
-            if reason:
-                raise ListError(f"{place}: an empty line must come before a reason, and a test must be indented")
             reason, _, explanation = line.partition(":")
             if reason not in REASONS:
-                raise ListError(f"{place}: '{reason}' is none of the reasons: {', '.join(REASONS)}")
+                raise ListError(f"{place}: '{reason}' is none of the reasons: {', '.join(REASONS)}. Indent a test")
             if not explanation.strip():
                 raise ListError(f"{place}: the reason has no explanation")
             if reason == "break" and sum(row.startswith(explanation.strip()) for row in rows) != 1:
