@@ -31,7 +31,7 @@ COMMIT_1.22.0 := 6446ee8d
 # Runs a Python scenario in its own namespaces, where it finds harness.py.
 SCENARIO := PYTHONPATH='$(CURDIR)/tests/system' sh build/isolated.sh python3 -B
 
-.PHONY: sim simall simtrace simscale simfail campaign fuzz upgrade-test stored-directory partition soak endure network outcomes \
+.PHONY: sim simall simtrace simscale simfail campaign fuzz upgrade-test upgrade-data partition soak endure network outcomes \
   fleet-test setup-test service-test repeat-test ssh-test balancer eviction rolling containers bench compare crowd ssh ansible restart links \
   compat-test released-test released-build compat-libraries timed-test samples-test client-test prerequisites-blackbox \
   release-check
@@ -92,7 +92,7 @@ fuzz: prerequisites-test ## fuzz one target, or all in turn: TARGET= SECONDS=60 
 upgrade-test: prerequisites-partition artifacts/releases/$(LAST_RELEASE) artifacts/releases/$(OUTDATED_RELEASE) $(if $(SERF_BINARY),,out/serf) ## upgrade busy clusters of the last release, and roll them back; needs the Git history
 	sh build/isolated.sh sh tests/system/upgrade/run.sh '$(NATIVE)' $(filter artifacts/releases/%,$^)
 
-stored-directory: prerequisites-partition artifacts/releases/$(LAST_RELEASE) ## keep a data directory of the last release as a test
+upgrade-data: prerequisites-partition artifacts/releases/$(LAST_RELEASE) ## keep a data directory of the last release as a test
 	$(SCENARIO) tests/system/upgrade/directory.py artifacts/releases/$(LAST_RELEASE) \
 	  tests/Serf.Blackbox.Tests/Compatibility/StoredDirectories/$(LAST_RELEASE).tar.gz
 

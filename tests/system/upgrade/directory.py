@@ -1,6 +1,6 @@
 """directory.py PROGRAM ARCHIVE: lets a release write a small data directory with all that it can store, and archives it.
 
-StoredDirectoryTests opens these archives. Add that of the last release with `make stored-directory`.
+StoredDirectoryTests opens these archives. Add that of the last release with `make upgrade-data`.
 """
 import json
 import os
