@@ -166,7 +166,7 @@ public sealed class RetryBackoffTests
         JobState state = JobState.Read(ref reader);
         state.Write(written);
 
-        Assert.Equal((0, 21_600, 21_600_100), (state.DelaySeconds, state.BackoffSeconds, state.RetryAt));
+        Assert.Equal((0, 21_600, 21_600_100L), ((int)state.DelaySeconds, state.BackoffSeconds, state.RetryAt));
         Assert.Equal([7u], state.FailedOn);
         Assert.Equal(Stored, Convert.ToHexString(written.Written));
     }
