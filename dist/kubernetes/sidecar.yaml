@@ -2,7 +2,7 @@
 # After the first command, every pod shows the configuration "v2" on port 8080, also a later one. The second has one
 # pod work for 3 s:
 #
-#     kubectl exec serf-0 -- serf event -keep -tag 'role=^web$' config v2
+#     kubectl exec serf-0 -- serf event -keep -tag=role=web config v2
 #     kubectl exec serf-0 -- serf event -wait work 3
 apiVersion: apps/v1
 kind: Deployment

@@ -37,6 +37,8 @@ public sealed class PublishOptions
     /// <summary>Only nodes with these names deliver the event. Empty for all.</summary>
     public IList<string> Nodes { get; } = [];
 
-    /// <summary>Only nodes whose tags match all these regular expressions deliver the event.</summary>
+    /// <summary>
+    /// Only nodes whose tags match all these regular expressions deliver the event. Each must match the whole value.
+    /// </summary>
     public IDictionary<string, string> Tags { get; } = new Dictionary<string, string>();
 }

@@ -52,7 +52,9 @@ public interface ISerfCluster : IAsyncDisposable, IDisposable
     /// Sends an event to all members, including this node. Waits while too many events are unsent. Success means that
     /// the node has accepted the event, not that it was delivered.
     /// </summary>
-    /// <exception cref="ArgumentException">The event is too large, or its options select no member.</exception>
+    /// <exception cref="ArgumentException">
+    /// The event is too large, its options select no member, or a filter is one item of a list in a member's tag.
+    /// </exception>
     /// <exception cref="ClusterException"><see cref="ClusterError.SignatureNeeded"/>.</exception>
     ValueTask PublishAsync(
         string name, ReadOnlyMemory<byte> payload, PublishOptions? options = null, CancellationToken cancel = default);

@@ -58,5 +58,5 @@ send() {
     action=$1
     shift
     for file in "$files"/*; do set -- -file="$file" "$@"; done
-    serf "$action" "$@" -- sh install.sh
+    serf "$action" -n "$@" -- sh install.sh
 }

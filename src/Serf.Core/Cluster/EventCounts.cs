@@ -3,7 +3,7 @@ using Serf.Primitives;
 
 namespace Serf.Cluster;
 
-/// <summary>Counts events and jobs by name. A name is written as in a filter, such as <c>one:mail</c>.</summary>
+/// <summary>Counts events by name. A name is written as in a filter, such as <c>user:purge</c>.</summary>
 internal sealed class EventCounts
 {
     private readonly Dictionary<(string Type, ByteString Name), int> _counts = [];
@@ -16,10 +16,9 @@ internal sealed class EventCounts
             QueryEvent query => query.Name,
             _ => default,
         };
-        Add(serfEvent.Kind.Label(), name);
+        (string, ByteString) key = (serfEvent.Kind.Label(), name);
+        _counts[key] = _counts.GetValueOrDefault(key) + 1;
     }
-
-    public void AddJob(ByteString queue) => Add("one", queue);
 
     /// <summary>The highest count comes first. Equal ones are ordered by name.</summary>
     public List<(string Name, int Count)> List()
@@ -35,7 +34,4 @@ internal sealed class EventCounts
             : string.CompareOrdinal(left.Name, right.Name));
         return all;
     }
-
-    private void Add(string type, ByteString name) =>
-        _counts[(type, name)] = _counts.GetValueOrDefault((type, name)) + 1;
 }

@@ -51,6 +51,7 @@ internal sealed partial class RolloutPlanner
     {
         (_options, _selection, _reporter) = (options, selection, reporter);
         Outcome = new EventOutcome(options.Expectation);
+        Outcome.MarkNamed(selection.Target.Nodes);
         _survey = new FleetSurvey(options, members);
         _rivals = new Rivals(options, _survey, number);
         _turn = new ClientTurn(options, selection, _survey, number, () => _now, reporter);

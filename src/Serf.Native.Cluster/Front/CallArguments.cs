@@ -41,12 +41,16 @@ internal static class CallArguments
     public static OutgoingEvent Event(string name, ReadOnlyMemory<byte> payload, PublishOptions? options)
     {
         ByteString bytes = Name(name);
+        TagFilters? filters = options is { Tags.Count: > 0 } ? new([.. ToTags(options.Tags).Entries]) : null;
         EventTarget? target = options is null || options.Nodes.Count + options.Tags.Count == 0
             ? null
-            : new EventTarget(Names(options.Nodes), ToTags(options.Tags));
-        return target?.Error is { } error
-            ? throw new ArgumentException(error, nameof(options))
-            : new OutgoingEvent(bytes, Copy("event", bytes, payload), options?.Coalesce ?? false, target);
+            : new EventTarget(Names(options.Nodes), filters is null ? Tags.Empty : Tags.From(filters.Anchored));
+        if ((filters?.Error ?? target?.Error) is { } error)
+        {
+            throw new ArgumentException(error, nameof(options));
+        }
+
+        return new(bytes, Copy("event", bytes, payload), options?.Coalesce ?? false, target) { Filters = filters };
     }
 
     public static OutgoingEvent Job(string queue, ReadOnlyMemory<byte> payload) =>

@@ -62,7 +62,14 @@ internal interface IClusterBackend : IAsyncDisposable
 
 /// <param name="Name">Without the target.</param>
 /// <param name="Target">Null for all nodes.</param>
-internal sealed record OutgoingEvent(ByteString Name, byte[] Payload, bool Coalesce, EventTarget? Target);
+internal sealed record OutgoingEvent(ByteString Name, byte[] Payload, bool Coalesce, EventTarget? Target)
+{
+    /// <summary>The tag filters of the target as the application has given them; null for none.</summary>
+    public TagFilters? Filters { get; init; }
+
+    /// <summary>Writes a filter for an error.</summary>
+    public static string Spell(string tag, string expression) => $"Tags[\"{tag}\"] = \"{expression}\"";
+}
 
 /// <summary>What the application listens for.</summary>
 /// <param name="AllEvents">Some subscription wants events of any name.</param>

@@ -188,6 +188,13 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
 
     private bool TryPublish(Call call, OutgoingEvent outgoing, Instant now)
     {
+        if (outgoing.Filters?.FindNarrowing(
+            outgoing.Target!.Nodes, Runner.Node.MembersOfCluster(now), OutgoingEvent.Spell) is { } narrowing)
+        {
+            call.End(new ArgumentException(narrowing));
+            return true;
+        }
+
         if (outgoing.Target is { } target
             && target.Check(Runner.Node.MembersWithOverdue(now), out bool lacksMember) is { } error)
         {

@@ -46,6 +46,11 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
     /// <summary>Whether <c>ssh</c> may ask the user questions.</summary>
     protected virtual bool MayPrompt => true;
 
+    /// <summary>The only argument may be the name of a node; see <see cref="RequireOwnNode"/>.</summary>
+    protected bool HasNodeArgument => Flags.Arguments is [[not '-', ..] word] && word.Trim().Length > 0
+        && !word.Contains('=', StringComparison.Ordinal) && word is not ("true" or "false")
+        && SecretMask.Text(word) == word;
+
     /// <summary>The given flags that another command needs to reach the same agent, except for a token.</summary>
     protected string[] ConnectionWords =>
     [
@@ -83,6 +88,28 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
         if (client.Ssh is { } ssh)
         {
             context.Error.Write(VisibleText.Of($"Node {client.OwnName()}, through {ssh.Name}") + "\n");
+        }
+    }
+
+    /// <summary>Whoever names another node does not mean this one. Its own name changes nothing.</summary>
+    /// <param name="effect">What the command does to a node, such as "stop".</param>
+    /// <param name="advice">Follows the advice to run the command on the other node.</param>
+    /// <exception cref="CommandException">The argument is not the name of the agent's node.</exception>
+    protected void RequireOwnNode(RpcClient client, string effect, string advice = "")
+    {
+        if (!HasNodeArgument)
+        {
+            return;
+        }
+
+        string? own = client.OwnName();
+        if (own != Flags.Arguments[0])
+        {
+            // After "-rpc-auth= TOKEN", the word is a secret.
+            string word = _token is { IsSet: true, Value: "" } ? "the node that it names" : Flags.Arguments[0];
+            throw new CommandException(VisibleText.Of(
+                $"Error: this command takes no name, and would {effect} {own ?? "this node"}, not {word}. Nothing was "
+                + $"changed. Run it on that node{advice}"));
         }
     }
 

@@ -128,8 +128,20 @@ internal abstract class Command(FlagSet flags)
     /// <summary>The arguments are the command line of another program, which has its own flags.</summary>
     public virtual bool TakesProgram => false;
 
-    /// <summary>Flags that the command refuses after an argument, with an error of its own.</summary>
-    protected virtual string[] RefusedArguments => [];
+    /// <summary>The arguments are a name and a payload, which may look like a flag.</summary>
+    public virtual bool TakesPayload => false;
+
+    /// <summary>What errors call the first argument, such as "the name". Null if the command takes none.</summary>
+    protected virtual string? FirstArgument => null;
+
+    /// <summary>A word that the command does not expect may be a secret, so no error shows it.</summary>
+    protected virtual bool HidesStrayWord => false;
+
+    /// <summary>The command compares its arguments with the name of the agent's node. Read after the flags.</summary>
+    protected virtual bool MayNameOwnNode => false;
+
+    // The help begins with "Usage: serf NAME".
+    private string Name => Help.Split([' ', '\n'], 4)[2];
 
     /// <summary>Errors go only to stderr (docs/protocol/commands.md#errors). Read after the flags.</summary>
     protected virtual bool FailsOnStderr => false;
@@ -144,26 +156,18 @@ internal abstract class Command(FlagSet flags)
         Words = [.. arguments];
         string? error = Flags.Parse(arguments);
         Flags.Secrets.ForEach(context.HideArgument);
-        string? misplaced = TakesProgram ? null : Flags.Misplaced;
-        if (misplaced is not null && Flags.FindMisplaced(RefusedArguments) is null)
+        if (error is null && FindStrayWord() is { } stray)
         {
-            Hint.Write(context, $"-{misplaced} is taken as an argument; put flags before the arguments");
+            // The help would push the correction off the screen.
+            context.Error.Write($"Error: {VisibleText.Of(MisplacedTokens.Hide(stray), hasLines: true)}\n");
+            return 1;
         }
 
         Action<string> fail = FailsOnStderr ? context.Error.Write : context.Fail;
         try
         {
-            // As an argument, the value would be printed, logged or sent to the cluster.
-            error ??= !TakesProgram && Flags.FindMisplaced("rpc-auth", "sign") is not null
-                ? "The arguments contain a flag that may have a secret."
-                : null;
             int status = error is not null ? throw Misuse(error) : Run(context);
             return FailsWithoutOutput ? context.ConfirmOutput(status) : status;
-        }
-        catch (CommandException failure) when (failure.IsUsage && misplaced is not null)
-        {
-            // The help would push the hint off the screen.
-            context.Error.Write(VisibleText.Of(MisplacedTokens.Hide(failure.Message), hasLines: true) + "\n");
         }
         catch (CommandException failure) when (failure.IsUsage)
         {
@@ -223,5 +227,18 @@ internal abstract class Command(FlagSet flags)
         {
             Hint.Write(context, text);
         }
+    }
+
+    private string? FindStrayWord()
+    {
+        if (TakesProgram || MayNameOwnNode)
+        {
+            return null;
+        }
+
+        StrayWords stray = new(Flags, Words);
+        return FirstArgument is { } first
+            ? stray.OfFlags(Name, first, TakesPayload)
+            : stray.OfArguments(HidesStrayWord);
     }
 }

@@ -134,6 +134,8 @@ internal static class CommandTable
         return isSkipped ? 1 : status;
     }
 
+    public static bool IsVersion(string word) => word is "-v" or "--version";
+
     /// <summary>The list of commands with their synopses. It ends with a newline.</summary>
     public static string GeneralHelp(CommandEntry[] table)
     {
@@ -176,13 +178,20 @@ internal static class CommandTable
         return 127;
     }
 
-    /// <summary>Cuts off the command line of another program: the -h of "serf run df -h" belongs to df.</summary>
+    /// <summary>Cuts off a payload, or another program's words: the -h of "serf run df -h" belongs to df.</summary>
     /// <param name="index">Of the command's name.</param>
-    private static string[] OwnWords(string[] words, int index, CommandEntry? entry) =>
-        Array.FindLastIndex(words, static word => IsHelp(word) || IsVersion(word)) > index + 1
-        && entry?.Create(new FlagSet()) is { TakesProgram: true } command
-            ? words[..(index + 1 + command.Flags.CountFlagWords(words.AsSpan(index + 1)))]
-            : words;
+    private static string[] OwnWords(string[] words, int index, CommandEntry? entry)
+    {
+        if (entry is null || Array.FindLastIndex(words, static word => IsHelp(word) || IsVersion(word)) <= index + 1)
+        {
+            return words;
+        }
+
+        Command command = entry.Create(new FlagSet());
+        int end = index + 1 + command.Flags.CountFlagWords(words.AsSpan(index + 1));
+        bool isPayload = command.TakesPayload && words[end..] is [_, { } payload] && IsVersion(payload);
+        return command.TakesProgram || isPayload ? words[..end] : words;
+    }
 
     private static bool HasArguments(CommandEntry entry, string[] words)
     {
@@ -213,8 +222,6 @@ internal static class CommandTable
     private static bool IsName(string word) => word.Length > 0 && word[0] != '-';
 
     private static bool IsHelp(string word) => word is "-h" or "-help" or "--help";
-
-    private static bool IsVersion(string word) => word is "-v" or "--version";
 
     private static CommandEntry? Find(CommandEntry[] table, string name) =>
         Array.Find(table, entry => entry.Name == name);

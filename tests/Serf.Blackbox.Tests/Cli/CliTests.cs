@@ -49,7 +49,6 @@ public sealed class CliTests : BlackboxTest
     [InlineData("-v")]
     [InlineData("--version")]
     [InlineData("version")]
-    [InlineData("version", "and", "more")]
     [InlineData("event", "-v")]
     [InlineData("--", "-v")]
     public void The_version_is_the_originals_two_lines_and_one_of_ours(params string[] arguments)

@@ -21,7 +21,7 @@ public sealed class CommandLineTests : CommandCluster
             (["-tag=role=", command], @"-tag='role=\^\$'"),
             (["-tag=role=w*", command], @"-tag='role=\^w\.\*\$'"),
             (["-tag=role=*eb", command], @"-tag='role=\^\.\*eb\$'"),
-            (["-tag=role=web|", command], "matches every value"),
+            (["-tag=role=web|", command], "also selects the nodes without that tag"),
             (["-node=,", command], "no member is named"),
             (["-node=web1,wbe2", command], "no member is named 'wbe2'"),
             (["web1", "--", command], "-node=web1"),
@@ -67,12 +67,12 @@ public sealed class CommandLineTests : CommandCluster
         Agent first = Node("both", null, AllowsAnna, "-tag=groups=staging,web", Handler());
         Node("production", first, AllowsAnna, "-tag=groups=production,web", Handler());
         Node("db", first, AllowsAnna, "-tag=groups=staging,db", Handler());
-        string[] filters = ["-tag=groups=(^|,)staging(,|$)", "-tag=groups=(^|,)web(,|$)"];
+        string[] filters = ["-tag=groups=(.*,)?staging(,.*)?", "-tag=groups=(.*,)?web(,.*)?"];
 
         AssertEnds(0, "1 of 1", RunAsAnna(first, [.. filters, Mark]));
         AssertEnds(0, "1 of 1", RunAsAnna(first, [.. filters, "-batch=1", Archive(), Mark]));
         AssertEnds(0, "1 of 1", Deploy(first, [.. filters, "deploy", "v1"]));
-        AssertEnds(1, "no member matches", RunAsAnna(first, "-tag=groups=^production", "-tag=groups=db$", Mark));
+        AssertEnds(1, "no member matches", RunAsAnna(first, "-tag=groups=production.*", "-tag=groups=.*db", Mark));
 
         Assert.Equal(["both", "both", "both v1 1"], Recorded("runs"));
     }

@@ -170,23 +170,15 @@ public sealed partial class ConfigurationParityTests : BlackboxTest
         Assert.Equal(Facts(theirs, ours.Address), Facts(ours, ours.Address));
     }
 
-    [Fact]
-    public void Flags_after_a_plain_argument_are_ignored_as_by_the_original_with_a_warning()
+    [Theory]
+    [InlineData("-check")]
+    [InlineData("-node=x")]
+    public void A_plain_argument_stops_the_agent_where_the_original_ignores_all_later_flags(string flag)
     {
-        Require.Peer();
-        Agent ours = StartOf(Binaries.Ours, "x", "-profile=wan", "extra", "-profile=moon", "-bogus");
-        Agent theirs = StartOf(Binaries.Peer, "x", "-profile=wan", "extra", "-profile=moon", "-bogus");
+        CliResult result = CliResult.Of(Binaries.Ours, "agent", flag, "-retry-join", "a", "b", "-profile=wan");
 
-        Assert.Equal(
-            Banner(theirs).Replace(theirs.Address, ours.Address, StringComparison.Ordinal), Banner(ours));
-        const string Warning = "==> Warning: \"extra\" is not a flag; ignoring it and all later arguments\n";
-        Eventually.True(
-            "the whole warning is there",
-            TimeSpan.FromSeconds(15),
-            () => ours.Process.Error.Length >= Warning.Length,
-            ours.Process.Describe);
-        Assert.Equal(Warning, ours.Process.Error);
-        Assert.Empty(theirs.Process.Error);
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("repeat the flag: -retry-join=b", result.Output, StringComparison.Ordinal);
     }
 
     // Before tags there was only the role, and no other tag is sent.

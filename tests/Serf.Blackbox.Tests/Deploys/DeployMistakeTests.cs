@@ -79,18 +79,6 @@ public sealed class DeployMistakeTests : DeployCluster
         AssertEnds(1, "a deploy gets no stdin, and nothing was sent", result);
     }
 
-    [Theory]
-    [Trait("Client", "Native")]
-    [InlineData("sh script <text", "Warning: a deploy gets no stdin")]
-    [InlineData("cat text | sh script", "Warning: a deploy gets no stdin")]
-    public void A_deploy_does_not_drop_the_input_of_its_script_silently(string start, string pattern)
-    {
-        Write("text", "secret\n");
-        Write("script", $"'{Binaries.Ours}' deploy -rpc-addr=unix://{PathOf("no-agent")} app v1 -- cat\n");
-
-        AssertEnds(1, pattern, CliResult.Of("sh", "-c", $"cd {Folder}; {start}"));
-    }
-
     [Fact]
     public void A_rollback_to_the_kept_version_undoes_nothing_and_a_deletion_forgets_what_was_installed()
     {

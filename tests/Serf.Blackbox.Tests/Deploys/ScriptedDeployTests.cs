@@ -50,23 +50,4 @@ public sealed class ScriptedDeployTests : DeployCluster
 
         AwaitMatch(web, 0, "app v1", "kept");
     }
-
-    [Fact]
-    [Trait("Client", "Native")]
-    public void An_ambiguous_filter_is_refused_at_a_prompt_but_not_in_a_script()
-    {
-        Require.Tool("script");
-        Machine web = Server("web", Web);
-        Server("mail", "-tag=role=webmail");
-        string run = $"{Binaries.Ours} run -rpc-addr=unix://{web.Socket} -sign=anna {Web} -- true";
-        Write("plain", run + "\n");
-        Write("replaced", $"exec {run}\n");
-        CliResult Type(string line) => CliResult.Of(
-            "sh", "-c", $"cd {Folder}; echo '{line}; exit' | HISTFILE= script -qec 'bash --norc' /dev/null");
-
-        AssertEnds(1, "For all of them, write", Type(run));
-        Assert.All(
-            ["sh plain", "bash <plain", "sh replaced", "bash replaced"],
-            line => AssertEnds(0, "(?s)also selects longer values.*2 of 2", Type(line)));
-    }
 }

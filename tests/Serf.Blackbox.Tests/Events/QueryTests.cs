@@ -181,9 +181,8 @@ public sealed class QueryTests : BlackboxTest
     [Fact]
     public void A_new_key_is_one_that_an_agent_starts_with()
     {
-        CliResult key = CliResult.Of(Binaries.Ours, "keygen", "-nonsense");
+        CliResult key = CliResult.Of(Binaries.Ours, "keygen");
         Assert.Equal((0, 45), (key.ExitCode, key.Output.Length));
-        Assert.StartsWith("Warning: the arguments are ignored", key.Error, StringComparison.Ordinal);
         Agent agent = Start("n1", $"-encrypt={key.Output.TrimEnd()}");
         Assert.Equal(
             (0, "==> Asking all members for installed keys...\n==> Keys gathered, listing cluster keys...\n\n"

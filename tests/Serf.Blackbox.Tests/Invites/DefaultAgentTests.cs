@@ -72,7 +72,7 @@ public sealed class DefaultAgentTests : BlackboxTest
         Servers servers = Keep(new Servers(Folder, 1));
         string log = servers.On(1, $$"""
             serf init
-            export SERF_AGENT_TAGS='pod=$(POD)' SERF_AGENT_BIND_PORT=1
+            export SERF_AGENT_TAGS='pod=$(POD)'
             {{SetUp}}
             serf leave
             wait
@@ -80,6 +80,5 @@ public sealed class DefaultAgentTests : BlackboxTest
             """);
 
         Assert.Contains("variables are not expanded (SERF_AGENT_TAGS)", log, StringComparison.Ordinal);
-        Assert.Contains("SERF_AGENT_BIND_PORT: there is no such setting", log, StringComparison.Ordinal);
     }
 }

@@ -55,7 +55,7 @@ public sealed class RepeatTests : InviteTest
         string[] keys = web1.Start().Keys;
         string signer = "anna:" + Convert.ToBase64String(new byte[32]);
 
-        string output = Succeed(web1.Init("-tag=role=db", $"-signer={signer}"));
+        string output = Succeed(web1.Init("-tag=", "-tag=role=db", $"-signer={signer}"));
 
         Assert.DoesNotContain("restart", output, StringComparison.Ordinal);
         Assert.EndsWith("alive  role=db\n", web1.Run("members"), StringComparison.Ordinal);
@@ -64,7 +64,7 @@ public sealed class RepeatTests : InviteTest
         Assert.True((bool)SettingsOf(web1)["mdns"]!["disable_ipv6"]!);
         Assert.Equal(keys, web1.Keys);
 
-        Succeed(web1.Init("-event-handler=user:deploy=echo second"));
+        Succeed(web1.Init("-event-handler=", "-event-handler=user:deploy=echo second"));
         Assert.Equal(["user:deploy=echo second"], SettingsOf(web1)["event_handlers"].Deserialize<string[]>()!);
     }
 
@@ -84,10 +84,9 @@ public sealed class RepeatTests : InviteTest
         Succeed(web1.Init("-remove-handler=user:start,user:stop"));
 
         Assert.Equal(["user:deploy=true", "query:load=w", "user:own=true"], SettingsOf(web1)["event_handlers"].Deserialize<string[]>()!);
-        CliResult replaced = web1.Init("-event-handler=query:load=w", "-tag=zone=a");
+        CliResult replaced = web1.Init("-event-handler=", "-event-handler=query:load=w", "-tag=", "-tag=zone=a");
         Assert.Contains(
             "Removed the handler \"user:deploy=true\".\nRemoved the tag \"role\".\n", Succeed(replaced), StringComparison.Ordinal);
-        Assert.Matches("Hint: -event-handler replaces all handlers, so give it .*\nHint: -tag .*serf tags -set", replaced.Error);
     }
 
     [Theory]

@@ -76,7 +76,7 @@ public sealed class SignerTests : InviteTest
         Succeed(web1.Init("-remove-signer=anna", "-remove-signer=bob", $"-signer=bob:{Key(3)}"));
 
         Assert.Equal([$"bob {Key(3)}", $"cleo {Key(4)}"], SignersOf(web1));
-        Assert.Contains("no signer", web1.Init("-remove-signer=anna").Error, StringComparison.Ordinal);
+        Succeed(web1.Init("-remove-signer=anna"));
     }
 
     [Fact]

@@ -51,12 +51,14 @@ public sealed class SshTests : BlackboxTest
 
     [Fact]
     [Trait("Client", "Native")]
-    public void Input_arrives_through_ssh_and_an_idle_session_does_not_block() => Expect(
-        @"web2 \| text\n.*nothing has arrived.*1 of 1 nodes succeeded (?!.*status)",
+    public void Input_arrives_through_ssh_and_only_an_open_session_needs_a_flag() => Expect(
+        @"web2 \| text\n.*web2 \| ended\n.*Add -stdin.*web2 \| declined\n(?!.*status)",
         """
-        echo text | anna ssh -A web1 'sudo --preserve-env=SSH_AUTH_SOCK serf run -node=web2 -- cat'
+        run='sudo --preserve-env=SSH_AUTH_SOCK serf run -node=web2'
+        echo text | anna ssh -A web1 "$run -stdin -- cat"
+        anna ssh -A web1 "$run -- echo ended" </dev/null
         await test -e /run/ended | {
-            anna ssh -A web1 'sudo --preserve-env=SSH_AUTH_SOCK serf run -node=web2 -- true'
+            anna ssh -A web1 "$run -- true 2>&1; $run -n -- echo declined"
             touch /run/ended
         }
         """);

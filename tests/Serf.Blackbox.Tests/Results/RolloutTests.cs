@@ -310,7 +310,7 @@ public sealed class RolloutTests : MixedTest
         Assert.Equal((1, 0), (all.ExitCode, alive.ExitCode));
         Assert.Matches(@"^Event \S+\nweb1: ok .*\nweb2: down.*\n1 of 2 nodes succeeded\n$", all.Output);
         Assert.EndsWith("1 of 1 nodes succeeded\n", alive.Output, StringComparison.Ordinal);
-        Assert.Contains("for role=web (", agents[0].Run("history"), StringComparison.Ordinal);
+        Assert.Contains("for role=^web$ (", agents[0].Run("history"), StringComparison.Ordinal);
 
         Node("web2", agents[0], hasStore);
         Node("log", agents[0], hasStore);
@@ -467,7 +467,7 @@ public sealed class RolloutTests : MixedTest
     [Theory]
     [InlineData("no member is named 'wbe1'; did you mean 'web1'?", "-node=wbe1")]
     [InlineData("no member is named 'wbe1'; did you mean 'web1'?", "-node=wbe1", "-batch=1")]
-    [InlineData("no member matches role=cache", "-tag=role=cache")]
+    [InlineData("no member matches role=^cache$", "-tag=role=cache")]
     [InlineData("failed to compile", "-tag=role=(")]
     [InlineData("Invalid value for -batch", "-batch=0")]
     [InlineData("need -batch", "-failures=1")]

@@ -70,14 +70,13 @@ public sealed class SecretTests : BlackboxTest
         string[] words =
         [
             "agent", "-check", $"-config-file={config}", "-node=n", $"-bind={address}:17946", "-snapshot", PathOf("s"),
-            $"-encrypt={Keys.First}", "-log-level=debug", "-event-handler=user=x", "ignored", "-bogus",
+            $"-encrypt={Keys.First}", "-log-level=debug", "-event-handler=user=x",
         ];
         CliResult result = CliResult.Of(Binaries.Ours, words);
 
         Assert.Equal(0, result.ExitCode);
         Assert.Equal(
-            "==> Warning: \"ignored\" is not a flag; ignoring it and all later arguments\n"
-            + "==> Deprecation warning: 'Role' has been replaced with 'Tags'\n"
+            "==> Deprecation warning: 'Role' has been replaced with 'Tags'\n"
             + "==> Warning: 'RetryInterval' is too low. Setting to 1s\n",
             result.Error);
         using JsonDocument printed = JsonDocument.Parse(result.Output);

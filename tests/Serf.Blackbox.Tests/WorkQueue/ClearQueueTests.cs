@@ -1,4 +1,5 @@
 using System;
+using System.Linq;
 using System.Text.Json.Nodes;
 using Serf.Blackbox.Harness;
 using Xunit;
@@ -56,16 +57,24 @@ public sealed class ClearQueueTests : BlackboxTest
     }
 
     [Fact]
-    public void Skipping_counts_the_jobs_of_each_queue()
+    public void Skipping_cancels_no_job_of_the_same_command()
     {
-        Agent agent = Start("n1", Store, $"-event-handler=one:mail,one:invoice,concurrency:2={Command}");
+        Agent agent = Start("n1", Store, $"-event-handler=one:mail,user:purge={Command}", "-event-handler=one:invoice=cat");
         agent.Run("queue", "-drain");
         Send(agent, "invoice", "bill");
         Send(agent, "mail", "a", "b");
+        Send(agent, "purge", "held", "c");
+        AwaitRecorded("begun", 1);
 
-        CliResult result = agent.Cli("handlers", $"-skip={Command}");
+        CliResult mixed = agent.Cli("handlers", $"-skip={Command}");
+        CliResult onlyJobs = agent.Cli("handlers", "-skip=cat");
 
-        Assert.Equal(("Events passed over: 3\n", "  one:mail: 2\n  one:invoice: 1\n"), (result.Output, result.Error));
+        Assert.Equal(("Events passed over: 1\n", "  user:purge: 1\n"), (mixed.Output, mixed.Error));
+        Assert.Equal(1, onlyJobs.ExitCode);
+        Assert.Contains("serf queue -clear invoice", onlyJobs.Output, StringComparison.Ordinal);
+        Write("go", "");
+        agent.Run("queue", "-resume");
+        Assert.Equal(["a", "b", "held"], AwaitRecorded("begun", 3).Order());
     }
 
     [Theory]

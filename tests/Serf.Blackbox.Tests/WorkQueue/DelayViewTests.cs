@@ -102,7 +102,7 @@ public sealed class DelayViewTests : QueueTest
         string id = Delay(agent, "1h", "a");
 
         Assert.Equal("This node is draining, and is idle\n", agent.Run("queue", "-drain", "-wait"));
-        Assert.Equal("Events passed over: 0\n", agent.Run("handlers", $"-skip=sh {Script}"));
+        Assert.Equal(1, agent.Cli("handlers", $"-skip=sh {Script}").ExitCode);
         Assert.Contains("has not failed: it is delayed", agent.Cli("queue", $"-retry={id}").Output, StringComparison.Ordinal);
         Assert.Contains("'serf queue -clear -state=waiting'", agent.Cli("queue", "-delete", "queue").Output, StringComparison.Ordinal);
         Assert.Equal(["a"], Payloads(agent, "delayed"));

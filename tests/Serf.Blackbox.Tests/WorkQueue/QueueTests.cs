@@ -137,7 +137,7 @@ public sealed class QueueTests : QueueTest
     }
 
     [Fact]
-    public void Commands_show_who_has_an_item_and_a_skip_counts_for_all_nodes()
+    public void Commands_show_who_has_an_item_and_a_clearing_counts_for_all_nodes()
     {
         Agent[] agents = Helpers(2);
         Send(agents[0], "hold", 2);
@@ -152,7 +152,7 @@ public sealed class QueueTests : QueueTest
             "^Error: the item is still waiting for a free node\nThe job stays in its queue until it has run. To drop it: "
             + "serf queue -cancel=[-0-9a-f]+\n$",
             late.Error);
-        agents[0].Run("handlers", $"-skip=sh {PathOf("work.sh")}");
+        agents[0].Run("queue", "-clear", "queue");
         AwaitOutput(agents[1], "by n0: skipped", "history");
         Write("go", "");
 

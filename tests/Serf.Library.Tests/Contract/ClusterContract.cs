@@ -119,6 +119,19 @@ public abstract class ClusterContract(ClusterFixture fixture) : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_filter_of_an_event_must_match_the_whole_value()
+    {
+        (ISerfCluster a, _) = await PairAsync();
+
+        ArgumentException part = await Assert.ThrowsAsync<ArgumentException>(
+            () => fixture.RunAsync(a.PublishAsync("e", "some", new() { Tags = { ["role"] = "d" } })));
+
+        Assert.Contains("leaves out b (role=db)", part.Message, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<ArgumentException>(
+            () => fixture.RunAsync(a.PublishAsync("e", "some", new() { Tags = { ["role"] = "" } })));
+    }
+
+    [Fact]
     public async Task A_query_has_one_reply_for_each_selected_member()
     {
         (ISerfCluster a, ISerfCluster b) = await PairAsync();

@@ -260,7 +260,7 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
         Calls.Add("skip-handler " + command);
         int index = HandlerList.FindIndex(one => one.Command == command);
         ended(
-            index < 0 ? null : HandlerList[index].Waiting,
+            index < 0 || HandlerList[index].Queues is { Count: > 0 } ? null : HandlerList[index].Waiting,
             new(),
             index < 0 ? [] : [.. HandlerList[index].Queues ?? []]);
     }

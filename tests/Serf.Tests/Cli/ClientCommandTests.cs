@@ -83,7 +83,7 @@ public sealed class ClientCommandTests : IDisposable
     [InlineData("event|-coalesce=false||\u00e9", "event  C3A9 False")]
     [InlineData("event|--|-x|-h", "event -x 2D68 True")]
     [InlineData("keys|-install=AAA=", "Install AAA=")]
-    [InlineData("keys|-use|k|-install=|ignored", "Use k")]
+    [InlineData("keys|-use|k|-install=", "Use k")]
     [InlineData("keys|-remove|k", "Remove k")]
     [InlineData("keys|-list", "List ")]
     [InlineData("query|load", "query load nil [] [] True 0 00:00:00")]
@@ -92,11 +92,11 @@ public sealed class ClientCommandTests : IDisposable
         "query|-node=a|-node|b|-tag=r=x=y|-tag|s=|-timeout=1.5s|-relay-factor=0xff|q|p",
         "query q 70 [a,b] [r=x=y,s=] True 255 00:00:01.5000000")]
     [InlineData("reachability", "query _serf_ping nil [] [] True 0 00:00:00")]
-    [InlineData("event|x|-coalesce=false", "event x 2D636F616C657363653D66616C7365 True")]
+    [InlineData("event|x|--|-coalesce=false", "event x 2D636F616C657363653D66616C7365 True")]
     [InlineData("force-leave|-prune|n", "force-leave n True")]
     [InlineData("join|-replay|a|b:1", "join a,b:1 True")]
     [InlineData("tags|-set|a=b=c|-set|d=|-delete|a|-delete|e", "tags a=b=c,d= -a,e")]
-    [InlineData("leave|ignored", "leave")]
+    [InlineData("leave|", "leave")]
     public void Arguments_and_flags_reach_the_agent(string arguments, string call)
     {
         _server.Answers.AddRange([("m1", null), ("m2", null), ("m3", null)]);

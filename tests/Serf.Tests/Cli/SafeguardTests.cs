@@ -49,44 +49,6 @@ public sealed class SafeguardTests : IDisposable
             new CliRun(1, "Error force leaving: no\n", ""), CliRun.Of(_server, "force-leave", "nobody"));
     }
 
-    [Theory]
-    [InlineData("members")]
-    [InlineData("info")]
-    [InlineData("leave")]
-    [InlineData("keys|-list")]
-    [InlineData("tags|-set|a=b")]
-    [InlineData("reachability")]
-    public void Extra_arguments_are_named_and_change_nothing_else(string command)
-    {
-        _server.Answers.Add(("m1", null));
-        CliRun plain = CliRun.Of(_server, command.Split('|'));
-        Assert.Equal("", plain.Error);
-
-        CliRun more = CliRun.Of(_server, [.. command.Split('|'), "false", "-x\n"]);
-
-        Assert.Equal(plain with { Error = "Hint: Extra arguments are ignored: \"false\" \"-x\\n\"\n" }, more);
-    }
-
-    [Theory]
-    [InlineData("web2", true)]
-    [InlineData("now|web3", true)]
-    [InlineData("web1|web3", true)]
-    [InlineData("web1", false)]
-    [InlineData("web", false)]
-    public void Leave_is_refused_only_with_the_name_of_another_member(string words, bool isRefused)
-    {
-        using CliServer server = new();
-        server.AddMember("web1", 1, MemberStatus.Alive);
-        server.AddMember("web2", 2, MemberStatus.Alive);
-        server.AddMember("web3", 3, MemberStatus.Failed);
-        server.Sections.Add(new("agent", Tags.From([new(ByteString.FromText("name"), ByteString.FromText("web1"))])));
-
-        CliRun run = CliRun.Of(server, ["leave", .. words.Split('|')]);
-
-        Assert.Equal((isRefused ? 1 : 0, !isRefused), (run.Status, server.Calls.Contains("leave")));
-        Assert.Equal(isRefused, run.Output.Contains($"serf force-leave {words.Split('|')[^1]}", StringComparison.Ordinal));
-    }
-
     [Fact]
     public void The_warning_about_role_does_not_spoil_JSON()
     {
@@ -118,15 +80,14 @@ public sealed class SafeguardTests : IDisposable
     }
 
     [Theory]
-    [InlineData(1, "event", "x", "-v")]
+    [InlineData(1, "event", "x", "y", "-v")]
     [InlineData(1, "event", "-v", "-wait", "x")]
     [InlineData(1, "event", "-v", "--", "x")]
-    [InlineData(1, "query", "x", "--version")]
+    [InlineData(1, "query", "--version", "x")]
     [InlineData(1, "once", "key", "rsync", "-v")]
     [InlineData(0, "event", "-v")]
     [InlineData(0, "members", "-name", "x", "-v")]
     [InlineData(0, "agent", "-config-dir", "x", "-v")]
-    [InlineData(0, "version", "x", "-v")]
     public void A_version_flag_fails_if_it_keeps_a_command_with_arguments_from_running(int status, params string[] words)
     {
         CliRun run = CliRun.Of(_server, words);

@@ -13,7 +13,7 @@ namespace Serf.Tests.Cli;
 /// <summary>What all commands do alike. The tests walk the table of commands, so they cover a new one too.</summary>
 public sealed class SiblingTests : IDisposable
 {
-    // They answer a mistake with their whole help, or ignore it.
+    // They answer a mistake with their whole help.
     private static readonly string[] _ofHashiCorp =
     [
         "agent", "event", "force-leave", "info", "join", "keygen", "keys", "leave", "members", "monitor", "query",
@@ -57,7 +57,7 @@ public sealed class SiblingTests : IDisposable
     [InlineData("-delete follows the name", "kept app -delete")]
     [InlineData("-node follows the command", "run reboot -node=a")]
     [InlineData("-node follows the event's name", "event purge -node=a")]
-    [InlineData("-expect is taken as an argument", "query load now -expect=1")]
+    [InlineData("-expect follows the query's name", "query load now -expect=1")]
     public void A_misplaced_flag_prints_its_reason_and_not_the_help(string reason, string line)
     {
         CliRun run = CliRun.Of(_server, line.Split(' '));

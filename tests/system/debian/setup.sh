@@ -98,11 +98,11 @@ for host in web3 web2 web1; do
     check 'it allows a signer' "echo '{ \"run_signers\": [\"anna:$signer\"] }' >/etc/serf/run-signer-anna.json && serf reload"
 done
 check 'a command runs as the user of the service, with its file' 'printf "#!/bin/sh\nid -un\n" >/root/who.sh
-    serf run -sign=/root/key -file=/root/who.sh -- ./who.sh >/root/out && [ "$(grep -c "| serf$" /root/out)" = 3 ]'
-check 'a restart of the service waits for a command' 'serf run -sign=/root/key -node=web1 -- "echo begun; sleep 5" >/root/out 2>&1 &
+    serf run -n -sign=/root/key -file=/root/who.sh -- ./who.sh >/root/out && [ "$(grep -c "| serf$" /root/out)" = 3 ]'
+check 'a restart of the service waits for a command' 'serf run -n -sign=/root/key -node=web1 -- "echo begun; sleep 5" >/root/out 2>&1 &
     until grep begun /root/out; do sleep 0.1; done; systemctl restart serf; wait $!'
 check 'a deleted signer is refused' 'rm /etc/serf/run-signer-anna.json && serf reload && serf wait -alive=3 &&
-    ! serf run -sign=/root/key -- true >/root/out 2>&1 && grep "web1: refused" /root/out'
+    ! serf run -n -sign=/root/key -- true >/root/out 2>&1 && grep "web1: refused" /root/out'
 
 say "A reboot"
 host=web1

@@ -357,7 +357,6 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
         _weight = 0;
         _hasSkippedPrefetched = true;
         Stored?.Skip(end, counts);
-        Slot?.EndOrphan(failure: null);
         return count;
     }
 

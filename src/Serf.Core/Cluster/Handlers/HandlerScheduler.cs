@@ -181,24 +181,40 @@ internal sealed class HandlerScheduler(
     }
 
     /// <summary>Skips all events that are waiting for a command. A run in progress continues.</summary>
-    /// <param name="queues">Receives the names of its work queues, whose jobs the caller must cancel.</param>
+    /// <param name="queues">Receives the names of its work queues, whose jobs all stay.</param>
     /// <param name="counts">Receives the events, except those that have not been read from the store.</param>
-    /// <returns>Their number; null if no handler has this command.</returns>
+    /// <returns>Their number; null if the command has no handler for events, and no process to give up.</returns>
     public long? Skip(string command, List<ByteString>? queues = null, EventCounts? counts = null)
     {
         long? count = null;
         foreach (HandlerQueue queue in Table.Queues)
         {
-            if (queue.Command == command && queue.Filters.Count > 0)
+            if (queue.Command != command || queue.Filters.Count == 0)
+            {
+                continue;
+            }
+
+            if (queue.TakesJobs)
+            {
+                queues?.AddRange(queue.Slot?.Names ?? []);
+
+                // Its job then counts as interrupted, and runs again.
+                if (queue.Slot is { Orphan: not null } slot)
+                {
+                    count ??= 0;
+                    slot.EndOrphan(failure: null);
+                    Activate(queue);
+                }
+            }
+            else
             {
                 count ??= 0;
-                if (queue is { TakesJobs: false, Running: { } begun } && TrySkipFetch(queue, "skipped"))
+                if (queue.Running is { } begun && TrySkipFetch(queue, "skipped"))
                 {
                     count++;
                     counts?.Add(begun);
                 }
 
-                queues?.AddRange(queue.Slot?.Names ?? []);
                 List<HandlerInvocation> dropped = [];
                 count += queue.Skip(StoredEnd, dropped, counts);
                 dropped.ForEach(run => Observer.Dropped(run, command, "skipped"));

@@ -53,6 +53,7 @@ internal sealed class EventOutcome(Expectation expectation)
     private readonly HashSet<string> _present = [];
     private readonly HashSet<string> _optional = [];
     private readonly HashSet<string> _ephemeral = [];
+    private readonly HashSet<string> _named = [];
     private bool _isJob;
 
     // Only the run of the job counts. A list of results, or a retry of other handlers, is about all handlers.
@@ -154,12 +155,22 @@ internal sealed class EventOutcome(Expectation expectation)
     /// <summary>The node does not count while it is down, unless it was present.</summary>
     public void MarkEphemeral(string node) => _ephemeral.Add(node);
 
+    /// <summary>The user has named these nodes, so each fails if it has no handler.</summary>
+    public void MarkNamed(IEnumerable<ByteString> nodes) =>
+        _named.UnionWith(nodes.Select(static node => node.ToString()));
+
     public NodeOutcome Of(string node)
     {
         EventReport report = _reports[node];
         if (_isForJob)
         {
             return OutcomeOfJob(report);
+        }
+
+        // A job needs no particular node.
+        if (report.State == RunState.NoHandler && _named.Contains(node) && !_isJob)
+        {
+            return NodeOutcome.Failed;
         }
 
         bool isExcused = report.State switch

@@ -10,8 +10,7 @@ namespace Serf.Rpc.Server;
 /// node's thread, and exceed the updates that a node keeps for its members, which would then run the oldest jobs.
 /// </summary>
 /// <param name="phase">A job that has left it by its turn is left alone.</param>
-/// <param name="counts">Receives the cancelled jobs.</param>
-internal sealed class BacklogCancellation(IClientAgent agent, List<EventId> ids, JobPhase phase, EventCounts counts)
+internal sealed class BacklogCancellation(IClientAgent agent, List<EventId> ids, JobPhase phase)
 {
     public const int BatchCountMax = 4096;
 
@@ -65,7 +64,6 @@ internal sealed class BacklogCancellation(IClientAgent agent, List<EventId> ids,
         {
             CancelledCount++;
             DelayedCount += job.IsDelayed ? 1 : 0;
-            counts.AddJob(job.Event.Name);
         }
         else if (CancelledCount > 0)
         {

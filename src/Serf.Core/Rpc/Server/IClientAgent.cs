@@ -237,8 +237,8 @@ internal interface IClientAgent
 
     /// <summary>Skips the events that wait for a handler.</summary>
     /// <param name="onCompleted">
-    /// Called with the number of skipped events, which is null if no handler has the command, with the names of
-    /// those that were in memory, and with the handler's queues.
+    /// Called with the number of skipped events, which is null if no handler of events has the command, with the
+    /// names of those that were in memory, and with the command's queues.
     /// </param>
     void SkipHandler(string command, Action<long?, EventCounts, List<ByteString>> onCompleted);
 

@@ -48,9 +48,10 @@ internal static class ConfigVariables
         foreach (string name in machine.VariableNames())
         {
             if (name.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase) && !known.Contains(name)
-                && machine.Variable(name) is { Length: > 0 } text && !IsServiceLink(name, text))
+                && machine.Variable(name) is { Length: > 0 } text
+                && !IsServiceLink(name, text) && !IsContainerLink(name, text))
             {
-                WarnOfUnknown(name, known, warnings);
+                throw new SerfException(ErrorOfUnknown(name, known));
             }
         }
 
@@ -63,16 +64,17 @@ internal static class ConfigVariables
         new VariableValue(setting, text => warnings.Add(new($"{name}: {text}")))
             .Read(machine.Variable(name) ?? "")?.Text ?? "";
 
-    private static void WarnOfUnknown(string name, List<string> known, ConfigWarnings warnings)
+    private static string ErrorOfUnknown(string name, List<string> known)
     {
         // If a line of YAML such as "NAME: KEY==" gets into an env file, the key becomes part of the name.
         int end = name.AsSpan().IndexOfAnyExcept(_nameLetters);
-        warnings.Variable = end < 0 ? name : name[..end] + "...";
+        string shown = end < 0 ? name : name[..end] + "...";
         string word = name[Prefix.Length..(end < 0 ? name.Length : end)];
         string? meant = Settings.Find(word) is { } setting
             ? NameOf(setting)[Prefix.Length..]
             : NearestName.Of(word, known.ConvertAll(static one => one[Prefix.Length..]));
-        warnings.Warn("there is no such setting" + (meant is null ? "" : $"; did you mean {Prefix}{meant}?"));
+        return $"Error: {shown}: there is no such setting"
+            + (meant is null ? ". Rename or unset the variable" : $"; did you mean {Prefix}{meant}?");
     }
 
     // Kubernetes defines these for each service whose name begins with "serf-agent": X_SERVICE_HOST,
@@ -82,6 +84,12 @@ internal static class ConfigVariables
         || name.Contains("_SERVICE_PORT", StringComparison.Ordinal)
         || (name.EndsWith("_PORT", StringComparison.Ordinal) && text.Split("://") is ["tcp" or "udp" or "sctp", _])
         || name.Split('_') is [.., "PORT", _, "TCP" or "UDP" or "SCTP"] or [.., "PORT", _, "TCP" or "UDP" or "SCTP", _];
+
+    // Docker's --link with the alias "serf-agent" adds X_NAME=/PATH, X_ENV_VARIABLE, and X_PORT_80_TCP_PORT_START.
+    private static bool IsContainerLink(string name, string text) =>
+        (name.EndsWith("_NAME", StringComparison.Ordinal) && text.StartsWith('/'))
+        || name.Contains("_ENV_", StringComparison.Ordinal)
+        || name.Split('_') is [.., "TCP" or "UDP" or "SCTP", "PORT", "START" or "END"];
 
     private static bool IsCancelled(Setting setting, AgentConfig later) => later.TurnsOff(setting)
         || Array.Exists(_alternatives, group => Array.IndexOf(group, setting) >= 0 && Array.Exists(group, later.Has));

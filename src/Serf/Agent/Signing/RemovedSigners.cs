@@ -1,8 +1,10 @@
 using System;
 using System.Collections.Generic;
+using System.IO.Hashing;
 using Serf.Agent.Files;
 using Serf.Cluster.Persistence;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
 namespace Serf.Agent.Signing;
 
@@ -20,11 +22,12 @@ internal sealed class RemovedSigners
 
     // These need 41 kB in an admission.
     private const int CountMax = 1024;
+    private const int NameHashSize = 16;
 
     private static readonly ChecksumFormat _format =
         new(version: 1, sizeMax: 1 << 20, afterDamage: "Every key that this node lacks counts as removed");
 
-    // The oldest is first. An empty key stands for all keys.
+    // The oldest is first. An empty key stands for all keys, and a short one is the hash of a signer's name.
     private readonly List<(ByteString Key, ulong Serial)> _entries = [];
 
     public bool IsEmpty => _entries.Count == 0;
@@ -74,8 +77,17 @@ internal sealed class RemovedSigners
     {
         Forget(key);
         _entries.Add((key, Math.Min(serial, ByHand)));
-        _entries.RemoveRange(0, Math.Max(_entries.Count - CountMax, 0));
+        if (_entries.Count > CountMax)
+        {
+            // A name only lets a removal be repeated, while a key keeps a person out.
+            _entries.RemoveAt(Math.Max(_entries.FindIndex(static entry => entry.Key.Length == NameHashSize), 0));
+        }
     }
+
+    /// <summary>Whether a signer with this name was removed.</summary>
+    public bool HasName(string name) => _entries.Exists(entry => entry.Key == HashOf(name));
+
+    public void AddName(string name) => Add(HashOf(name), ByHand);
 
     public void Forget(ByteString key) => _entries.RemoveAll(entry => entry.Key == key);
 
@@ -95,6 +107,8 @@ internal sealed class RemovedSigners
         Write(body);
         return _format.Wrap(body.Written);
     }
+
+    private static ByteString HashOf(string name) => ByteString.Copy(XxHash128.Hash(ByteText.ToBytes(name)));
 
     // A serial is at least the time of its rollout, so a node that inherits this list follows later deploys.
     private static RemovedSigners Unknown(string flaw)

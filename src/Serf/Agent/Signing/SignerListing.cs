@@ -1,4 +1,6 @@
+using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Configuration;
 using Serf.Cluster.Signing;
 using Serf.Primitives.Text;
@@ -11,6 +13,9 @@ namespace Serf.Agent.Signing;
 /// <param name="Place">See <see cref="AgentConfig.PlaceOf"/>.</param>
 internal sealed record SignerListing(string Name, Signer Signer, string Text, string Place)
 {
+    /// <summary>The comment of an SSH key; empty for none.</summary>
+    public string Comment { get; init; } = "";
+
     public bool IsForCommands => Name.Length == 0;
 
     /// <summary>What the key may sign, for messages.</summary>
@@ -23,6 +28,10 @@ internal sealed record SignerListing(string Name, Signer Signer, string Text, st
         HashSet<string> ownNames = [.. own.ConvertAll(static listing => listing.Name)];
         return In(config).FindAll(listing => !listing.IsForCommands && !ownNames.Contains(listing.Name));
     }
+
+    /// <summary>What follows the key in a valid entry.</summary>
+    public static string CommentOf(string entry) => string.Join(
+        ' ', entry.Split(':', 2)[^1].Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries).Skip(2)).Trim();
 
     /// <summary>A signer that a file repeats under the same name is listed once.</summary>
     public static List<SignerListing> In(AgentConfig file)
@@ -43,7 +52,7 @@ internal sealed record SignerListing(string Name, Signer Signer, string Text, st
             {
                 if (Signer.Parse(text, out _, out string bare) is { } signer && seen.Add(signer))
                 {
-                    listings.Add(new(name, signer, bare, place));
+                    listings.Add(new(name, signer, bare, place) { Comment = CommentOf(text) });
                 }
             }
         }

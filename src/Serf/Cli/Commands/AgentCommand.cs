@@ -152,9 +152,9 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
             return RejectFlag(flagError, log.Console.IsJson, context);
         }
 
-        if (!flags.Set.Arguments.IsEmpty)
+        if (new StrayWords(flags.Set, [.. words]).OfArguments() is { } stray)
         {
-            WarnOfArgument(SecretMask.Text(flags.Set.Arguments[0]), context);
+            throw new SerfException("Error: " + VisibleText.Of(stray));
         }
 
         AgentArguments arguments = flags.Read();
@@ -177,16 +177,6 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
         }
 
         return ExitFailure;
-    }
-
-    // Warn on stderr: HashiCorp Serf silently ignores extra arguments, and scripts may parse stdout.
-    private static void WarnOfArgument(string argument, CliContext context)
-    {
-        bool isDash = argument.StartsWith('\u2013') || argument.StartsWith('\u2014');
-        string question = isDash ? $"; did you mean \"-{argument[1..]}\"?" : "";
-        context.Error.Write(
-            $"==> Warning: {GoText.Quote(argument)} is not a flag; ignoring it and all later arguments"
-            + question + "\n");
     }
 
     // Only the configuration goes to stdout.

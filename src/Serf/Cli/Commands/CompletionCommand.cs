@@ -42,9 +42,13 @@ internal sealed class CompletionCommand(FlagSet flags, CommandEntry[] table) : C
 
     protected override bool MayPrompt => false;
 
+    protected override string FirstArgument => "the shell";
+
     protected override int Run(CliContext context)
     {
-        if (Flags.Arguments is [{ } list, ..] && CompletionLists.Has(list))
+        // The scripts pass the user's command line after the name of a list, and all of that after --.
+        if (Flags.Arguments is [{ } list, ..] && CompletionLists.Has(list)
+            && (Flags.HasSeparator || Flags.Arguments.Length == 1 || list == DeployWords.List))
         {
             using RpcClient client = Connect(context, "Error listing values: ", TimeSpan.FromSeconds(1));
             CompletionLists.Read(client, list, Flags.Arguments[1..], table)

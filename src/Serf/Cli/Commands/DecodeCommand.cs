@@ -74,11 +74,6 @@ internal sealed class DecodeCommand(FlagSet flags) : Command(flags)
 
     protected override int Run(CliContext context)
     {
-        if (!Flags.Arguments.IsEmpty)
-        {
-            throw Misuse("Too many command line arguments. Packets are read from stdin.");
-        }
-
         byte[]? wanted = _label.IsSet ? ByteText.ToBytes(_label.Value) : null;
         if (wanted is { Length: > Label.SizeMax })
         {

@@ -41,6 +41,8 @@ internal sealed class DialStdioCommand(FlagSet flags) : Command(flags)
           $ ssh web1 serf dial-stdio < /dev/null
         """;
 
+    protected override string FirstArgument => "the socket";
+
     protected override int Run(CliContext context)
     {
         string? given = Flags.Arguments switch

@@ -38,6 +38,8 @@ internal sealed class ForceLeaveCommand(FlagSet flags) : ClientCommand(flags)
           $ serf force-leave -prune web-3.old.example.net
         """;
 
+    protected override string FirstArgument => "the name";
+
     protected override int Run(CliContext context)
     {
         if (Flags.Arguments.Length != 1)

@@ -28,10 +28,8 @@ internal sealed class HandlersCommand(FlagSet flags) : ClientCommand(flags)
           -skip=COMMAND             Skip the backlog of this handler. Write COMMAND as
                                     the list shows it. A run in progress continues, but
                                     the handler stops waiting for a process started
-                                    before the agent restarted. Jobs of a one: handler
-                                    are skipped on all nodes, in every queue that has
-                                    this command. To empty only one, use
-                                    "serf queue -clear NAME". Default: none.
+                                    before the agent restarted. Cancels no job; for
+                                    that, use "serf queue -clear NAME". Default: none.
           -format=text|json         Output format. Default: text.
         {{ConnectionHelp}}
 
@@ -49,7 +47,6 @@ internal sealed class HandlersCommand(FlagSet flags) : ClientCommand(flags)
     protected override int Run(CliContext context)
     {
         bool isJson = IsJson(_format);
-        Hint.IgnoredArguments(context, Flags.Arguments);
         using RpcClient client = Connect(
             context, _skip.IsSet ? "Error skipping events: " : "Error listing handlers: ");
         if (_skip.IsSet)

@@ -38,10 +38,12 @@ internal sealed class InfoCommand(FlagSet flags) : ClientCommand(flags)
           $ serf info -format=json | jq -r .serf.health_score
         """;
 
+    protected override bool MayNameOwnNode => HasNodeArgument;
+
     protected override int Run(CliContext context)
     {
-        Hint.IgnoredArguments(context, Flags.Arguments);
         using RpcClient client = Connect(context, "Error querying agent: ");
+        RequireOwnNode(client, "describe");
         Sections sections =
             ReportJson.Sections(client.Stats(), client.FilterMembers(new() { Release = true }, out _));
         context.Output.Write(IsJson(_format)

@@ -64,11 +64,6 @@ internal sealed class InitCommand(FlagSet flags) : Command(flags)
 
     protected override int Run(CliContext context)
     {
-        if (!Flags.Arguments.IsEmpty)
-        {
-            throw Misuse("This command takes no arguments.");
-        }
-
         CheckFlags();
         if (_onlySigners.IsSet)
         {

@@ -46,11 +46,9 @@ internal sealed class InstallCommand(FlagSet flags) : Command(flags)
 
     protected override int Run(CliContext context)
     {
-        if (!Flags.Arguments.IsEmpty || (_remove.Value && _root.IsSet))
+        if (_remove.Value && _root.IsSet)
         {
-            throw Misuse(Flags.Arguments.IsEmpty
-                ? "-remove cannot be combined with -root."
-                : "This command takes no arguments.");
+            throw Misuse("-remove cannot be combined with -root.");
         }
 
         Failure = _remove.Value ? "Error removing the service: " : "Error installing the service: ";

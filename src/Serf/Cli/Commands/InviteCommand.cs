@@ -77,8 +77,7 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
     {
         int modeCount = (_list.Value ? 1 : 0) + (_cancel.IsSet ? 1 : 0)
             + (_uses.IsSet || _expires.IsSet || _address.IsSet || _ephemeral.IsSet ? 1 : 0);
-        string? misuse = !Flags.Arguments.IsEmpty ? "This command takes no arguments."
-            : modeCount > 1 ? "-list and -cancel cannot be combined with other options."
+        string? misuse = modeCount > 1 ? "-list and -cancel cannot be combined with other options."
             : _cancel is { IsSet: true, Value: "" } ? "-cancel needs a token, or an ID from -list."
             : _uses.Value is < 1 or > InviteToken.UsesMax ? $"-uses must be 1 to {InviteToken.UsesMax}."
             : null;

@@ -67,6 +67,8 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
     private bool HasToken =>
         Flags.Arguments is [string first, ..] && (first == "-" || InviteToken.Resembles(TextFile.Bare(first)));
 
+    protected override string FirstArgument => "the address or token";
+
     protected override int Run(CliContext context)
     {
         if (Flags.Arguments.IsEmpty)
@@ -121,7 +123,7 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
 
     private int JoinWithToken(CliContext context)
     {
-        if (Flags.Arguments.Length > 1 && (Flags.Misplaced is not null || Flags.Arguments[0] == "-"))
+        if (Flags.Arguments is ["-", _, ..])
         {
             throw Misuse("The token must be the only argument.");
         }

@@ -58,35 +58,12 @@ internal sealed class KeygenCommand(FlagSet flags) : Command(flags)
     /// <summary>The output is saved as a key, so it must never contain an error.</summary>
     protected override bool FailsOnStderr => true;
 
-    // Like HashiCorp Serf, the command ignores its arguments, unless one of them is a flag of its own.
-    public override int Run(ReadOnlySpan<string> arguments, CliContext context)
-    {
-        bool hasFlag = false;
-        string meant = "";
-        string[] known = ["sign", "passphrase", "public"];
-        foreach (string argument in arguments)
-        {
-            string name = argument.Split('=', 2)[0].TrimStart('-');
-            hasFlag |= argument is ['-', ..] && Array.IndexOf(known, name) >= 0;
-            meant = meant.Length > 0 ? meant : Hint.Meant(name, known, "-");
-        }
-
-        // The arguments are not repeated, because one may be a passphrase.
-        if (!hasFlag && !arguments.IsEmpty)
-        {
-            context.Error.Write(
-                "Warning: the arguments are ignored, so this is an encryption key, not a public key" + meant + "\n");
-        }
-
-        return base.Run(hasFlag ? arguments : [], context);
-    }
+    // It may be a passphrase.
+    protected override bool HidesStrayWord => true;
 
     protected override int Run(CliContext context)
     {
-        string? mistake =
-            !Flags.Arguments.IsEmpty ? "Unexpected argument: "
-                + (_passphrase.IsSet ? SecretMask.Hidden : SecretMask.Text(Flags.Arguments[0]))
-            : _sign.IsSet && _public.IsSet ? "-sign cannot be used with -public."
+        string? mistake = _sign.IsSet && _public.IsSet ? "-sign cannot be used with -public."
             : _passphrase.Value && !_sign.IsSet ? "-passphrase needs -sign."
             : _sign is { IsSet: true, Value: "" or ['-', ..] } ? "-sign needs a file name."
             : null;

@@ -101,7 +101,6 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         bool isJson = IsJson(_format);
-        Hint.IgnoredArguments(context, Flags.Arguments);
         if (_rotate.Value)
         {
             using RpcClient rotator = Connect(context, "");

@@ -45,15 +45,16 @@ internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
           $ serf leave -rpc-auth-file=/etc/serf/rpc.token
         """;
 
+    protected override bool MayNameOwnNode => HasNodeArgument;
+
     protected override int Run(CliContext context)
     {
         List<RpcMember>? members;
         using (RpcClient client = Connect(context, "Error leaving: "))
         {
             NameRemoteNode(context, client);
+            RequireOwnNode(client, "stop", ", or if that is down for good: serf force-leave NAME");
             members = MemberHints.MembersOrNull(client);
-            RefuseOtherMember(client, members ?? []);
-            Hint.IgnoredArguments(context, Flags.Arguments);
             if (members is not null)
             {
                 WarnOfWaitingEvents(context, client, members);
@@ -75,20 +76,6 @@ internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         return 0;
-    }
-
-    // Whoever names another member does not mean to retire this one.
-    private void RefuseOtherMember(RpcClient client, List<RpcMember> members)
-    {
-        foreach (string word in Flags.Arguments)
-        {
-            if (members.Exists(member => member.Name.ToString() == word) && client.OwnName() is { } own && own != word)
-            {
-                throw new CommandException(VisibleText.Of(
-                    $"Error: 'serf leave' takes no name, and would stop {own}, not {word}. Nothing was changed. Run "
-                    + $"it on {word}, or if that is down for good: serf force-leave {ShellWord.Of(word)}"));
-            }
-        }
     }
 
     private static void WarnOfWaitingEvents(CliContext context, RpcClient client, List<RpcMember> members)

@@ -60,7 +60,6 @@ internal sealed class MembersCommand(FlagSet flags) : ClientCommand(flags)
 
     protected override int Run(CliContext context)
     {
-        Hint.IgnoredArguments(context, Flags.Arguments);
         if (_role.Value.Length > 0)
         {
             // With JSON the warning goes to stderr, because programs read stdout.

@@ -47,7 +47,6 @@ internal sealed class MonitorCommand(FlagSet flags) : ClientCommand(flags)
     protected override int Run(CliContext context)
     {
         bool isJson = IsJson(_format);
-        Hint.IgnoredArguments(context, Flags.Arguments);
         using RpcClient client = Connect(context, "Error starting stream: ");
 
         // Exits even if the reader of a pipe hangs. All lines so far are written.

@@ -81,6 +81,10 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
               jq .Responses
         """;
 
+    public override bool TakesPayload => true;
+
+    protected override string FirstArgument => "the query's name";
+
     protected override int Run(CliContext context)
     {
         Tags tags = Tags.From(ReadPairs(_tags));
@@ -173,6 +177,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         EventOutcome outcome = new(expectation);
+        outcome.MarkNamed(request.Target.Nodes);
         printer.AddTo(outcome);
         foreach (RpcMember member in selected.FindAll(one => !outcome.Reports.ContainsKey($"{one.Name}")))
         {

@@ -102,6 +102,8 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
 
     private bool ClearsFailed => _clear.Value && RpcJob.PhaseOf(_state.Value) == JobPhase.Failed;
 
+    protected override string FirstArgument => "the name";
+
     protected override int Run(CliContext context)
     {
         bool isJson = IsJson(_format);

@@ -66,7 +66,6 @@ internal sealed class ReachabilityCommand(FlagSet flags) : ClientCommand(flags)
     protected override int Run(CliContext context)
     {
         bool isJson = IsJson(_format);
-        Hint.IgnoredArguments(context, Flags.Arguments);
         using RpcClient client = Connect(context, "Error getting members: ");
         using Interrupt interrupt = new(client.Interrupt);
         try

@@ -1,6 +1,5 @@
 using System;
 using Serf.Cli.Client;
-using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -40,7 +39,6 @@ internal sealed class ReloadCommand(FlagSet flags) : ClientCommand(flags)
 
     protected override int Run(CliContext context)
     {
-        Hint.IgnoredArguments(context, Flags.Arguments);
         using RpcClient client = Connect(context, "Error reloading: ");
         NameRemoteNode(context, client);
         ReloadReply reply = Ask(client);

@@ -42,11 +42,6 @@ internal sealed class ResetCommand(FlagSet flags) : Command(flags)
 
     protected override int Run(CliContext context)
     {
-        if (!Flags.Arguments.IsEmpty)
-        {
-            throw Misuse("This command takes no arguments.");
-        }
-
         Failure = "Error resetting the node: ";
         new NodeReset(NodeReset.PlaceOf(_directory.Value, context), context)
             .Run(() => Confirm(context), isNamed: _directory.Value.Length > 0);

@@ -43,16 +43,11 @@ internal sealed class RollbackCommand(FlagSet flags) : KeptClientCommand(flags, 
             $ serf rollback -dry-run app v2
         """;
 
-    protected override string[] RefusedArguments => [.. Flags.Names];
+    protected override string FirstArgument => "the name";
 
     protected override int Run(CliContext context)
     {
         _ = IsJson(VersionFlags.Format);
-        if (Flags.Misplaced is { } flag)
-        {
-            throw Misuse($"-{flag} follows the name. Put it first.");
-        }
-
         return Flags.Arguments switch
         {
             [] => throw Misuse("A name must be specified."),

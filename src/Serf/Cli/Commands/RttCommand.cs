@@ -37,6 +37,8 @@ internal sealed class RttCommand(FlagSet flags) : ClientCommand(flags)
           $ serf rtt -format=json web-1 db-2 | jq .rtt_ms
         """;
 
+    protected override string FirstArgument => "the name";
+
     protected override int Run(CliContext context)
     {
         using RpcClient client = Connect(context, "Error querying agent: ");

@@ -62,8 +62,15 @@ internal sealed class SettingsCommand(FlagSet flags) : Command(flags)
           $ serf settings join
         """;
 
+    protected override string FirstArgument => "the word";
+
     protected override int Run(CliContext context)
     {
+        if (Flags.Arguments.Length > 1)
+        {
+            throw Misuse("Only one word may be specified.");
+        }
+
         string word = Flags.Arguments.IsEmpty ? "" : Flags.Arguments[0];
         string settings = Explain(word);
         context.Output.Write(

@@ -40,6 +40,8 @@ internal sealed class TagsCommand(FlagSet flags) : ClientCommand(flags)
           $ serf tags -set state=ready -delete draining
         """;
 
+    protected override bool MayNameOwnNode => HasNodeArgument;
+
     protected override int Run(CliContext context)
     {
         if (_set.Value.Count == 0 && _delete.Value.Count == 0)
@@ -47,7 +49,6 @@ internal sealed class TagsCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse("At least one of -set and -delete must be given");
         }
 
-        Hint.IgnoredArguments(context, Flags.Arguments);
         if (_delete.Value.Exists(static key => key.Contains('=', StringComparison.Ordinal)))
         {
             Hint.Write(context, "-delete takes only the key of a tag. With =VALUE, it names another tag");
@@ -55,6 +56,7 @@ internal sealed class TagsCommand(FlagSet flags) : ClientCommand(flags)
 
         using RpcClient client = Connect(context, "Error setting tags: ");
         NameRemoteNode(context, client);
+        RequireOwnNode(client, "change");
         client.Call(RpcCommands.Tags, new TagsRequest(
             Tags.From(ReadPairs(_set)), _delete.Value.ConvertAll(ByteString.FromText)));
         context.Output.Write("Successfully updated agent tags\n");

@@ -1,6 +1,5 @@
 using System;
 using Serf.Agent.Json;
-using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Linux.Runtime;
 
@@ -14,6 +13,7 @@ internal sealed class VersionCommand(FlagSet flags) : Command(flags)
     private const int ProtocolMin = 2;
 
     private readonly Flag<string> _format = flags.AddText("format", "text");
+    private bool _hasLibraries;
 
     public override string Help => """
         Usage: serf version [options]
@@ -40,18 +40,29 @@ internal sealed class VersionCommand(FlagSet flags) : Command(flags)
 
     public override int Run(ReadOnlySpan<string> arguments, CliContext context)
     {
-        // With "-v", the arguments are the whole command line. With another command, it prints the version only.
-        bool hasLibraries = arguments is ["version", ..] && arguments.Contains("-v");
-        string libraries = hasLibraries ? $"  .NET {Environment.Version}\n{BundledLibraries.Versions}" : "";
-
-        // As in HashiCorp Serf, no argument is an error.
-        _ = Flags.Parse(Array.FindAll(arguments.ToArray(), static word => word is not ("version" or "-v")));
-        if (_format.Value is not ("text" or "json"))
+        // With a version flag, the arguments are the whole command line.
+        string[] words = [.. arguments];
+        if (!Array.Exists(words, CommandTable.IsVersion))
         {
-            Hint.Write(context, "-format must be text or json");
+            return base.Run(words, context);
         }
 
-        context.Output.Write(_format.Value == "json" ? Json(libraries) : Text(libraries));
+        words = Array.FindAll(words, static word => !CommandTable.IsVersion(word));
+        if (words is ["version", ..])
+        {
+            _hasLibraries = arguments.Contains("-v");
+            return base.Run(words.AsSpan(1), context);
+        }
+
+        // The other words may belong to a command that the flag replaces, as in HashiCorp Serf.
+        _ = Flags.Parse(words);
+        return base.Run([], context);
+    }
+
+    protected override int Run(CliContext context)
+    {
+        string libraries = _hasLibraries ? $"  .NET {Environment.Version}\n{BundledLibraries.Versions}" : "";
+        context.Output.Write(IsJson(_format) ? Json(libraries) : Text(libraries));
         return 0;
     }
 

@@ -61,7 +61,6 @@ internal sealed class WaitCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         bool isJson = IsJson(_format);
-        Hint.IgnoredArguments(context, Flags.Arguments);
 
         // However short the wait is, the agent has at least a second to answer.
         TimeSpan timeout = TimeSpan.FromTicks(Math.Clamp(

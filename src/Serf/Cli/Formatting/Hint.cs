@@ -61,19 +61,6 @@ internal static class Hint
         return Meant(other is not null && Array.IndexOf([.. known], other) >= 0 ? other : given, known, "-");
     }
 
-    /// <summary>
-    /// Reports arguments of a command that has only flags. HashiCorp Serf ignores them silently.
-    /// </summary>
-    public static void IgnoredArguments(CliContext context, ReadOnlySpan<string> arguments)
-    {
-        if (!arguments.IsEmpty)
-        {
-            string[] quoted =
-                Array.ConvertAll(arguments.ToArray(), static text => GoText.Quote(SecretMask.Text(text)));
-            Write(context, "Extra arguments are ignored: " + string.Join(" ", quoted));
-        }
-    }
-
     private static string? OnlyOneThatBegins(string given, IReadOnlyCollection<string> known)
     {
         List<string> found = known.Where(

@@ -17,6 +17,7 @@ internal sealed class FlagSet
     ];
 
     private readonly Dictionary<string, Syntax> _flags = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _lists = new(StringComparer.Ordinal);
     private string[] _arguments = [];
     private List<string> _misplaced = [];
 
@@ -73,6 +74,9 @@ internal sealed class FlagSet
     /// <summary>Whether the flag exists and can take its value from the next argument.</summary>
     public bool TakesNext(string name) => _flags.TryGetValue(name, out Syntax? flag) && !flag.IsBool;
 
+    /// <summary>Whether the flag exists and may be repeated.</summary>
+    public bool IsList(string name) => _lists.Contains(name);
+
     public Flag<string> AddText(string name, string value = "") =>
         Add(name, value, static (_, text) => text);
 
@@ -122,8 +126,11 @@ internal sealed class FlagSet
     });
 
     /// <summary>A repeatable flag. Its value lists all arguments in order.</summary>
-    public Flag<List<string>> AddList(string name) =>
-        Add<List<string>>(name, [], static (texts, text) => [.. texts, text]);
+    public Flag<List<string>> AddList(string name)
+    {
+        _lists.Add(name);
+        return Add<List<string>>(name, [], static (texts, text) => [.. texts, text]);
+    }
 
     /// <summary>Gives a flag a second name.</summary>
     public void AddAlias(string alias, string name) => _flags.Add(alias, _flags[name]);

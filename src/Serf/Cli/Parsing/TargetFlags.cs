@@ -8,11 +8,12 @@ using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Primitives.RegularExpressions;
 using Serf.Primitives.Text;
+using Serf.Rollouts;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Parsing;
 
-/// <summary>The flags <c>-node</c> and <c>-tag</c> of <c>serf run</c> and <c>serf event</c>.</summary>
+/// <summary>The flags <c>-node</c> and <c>-tag</c> of <c>run</c>, <c>deploy</c> and <c>event</c>.</summary>
 internal sealed class TargetFlags(FlagSet flags)
 {
     // No shell wildcard has these.
@@ -20,9 +21,6 @@ internal sealed class TargetFlags(FlagSet flags)
 
     private readonly Flag<List<string>> _nodes = flags.AddList("node");
     private readonly Flag<List<string>> _tags = flags.AddList("tag");
-
-    /// <summary>An expression must match the whole value of its tag, as in <c>serf members</c>.</summary>
-    public bool MatchesWholeValues { get; init; }
 
     /// <summary>A value of <c>-node</c> may be several names. Only the member list can tell.</summary>
     public bool HasLists => _nodes.Value.Exists(NodeNames.MayBeList);
@@ -35,82 +33,81 @@ internal sealed class TargetFlags(FlagSet flags)
     /// <exception cref="CommandException">A filter would not select what it seems to.</exception>
     public EventTarget Read(List<RpcMember>? members = null)
     {
-        List<KeyValuePair<ByteString, ByteString>> filters = [];
-        foreach ((ByteString tag, ByteString expression) in Command.ReadPairs(_tags))
+        List<KeyValuePair<ByteString, ByteString>> filters = Command.ReadPairs(_tags);
+        foreach ((ByteString tag, ByteString expression) in filters)
         {
             if (MistakeIn(tag.ToString(), expression.ToString()) is { } mistake)
             {
                 throw new CommandException(VisibleText.Of($"Error: {mistake}"));
             }
-
-            ByteString meant = MatchesWholeValues ? ByteString.FromText(Anchored(expression.ToString())) : expression;
-            if (!filters.Exists(other => other.Key == tag && other.Value == meant))
-            {
-                filters.Add(new(tag, meant));
-            }
         }
 
-        return EventTarget.Of(NodeNames.In(_nodes.Value, members).ConvertAll(ByteString.FromText), filters);
+        List<ByteString> nodes = NodeNames.In(_nodes.Value, members).ConvertAll(ByteString.FromText);
+        return EventTarget.Of(nodes, new TagFilters(filters).Anchored);
     }
 
-    /// <returns>The flag that gives this filter where <see cref="MatchesWholeValues"/> holds.</returns>
-    public static string FlagOf(string tag, string filter)
+    /// <summary>Compares the filters with the members' tags.</summary>
+    /// <param name="selection">Its target has the named nodes.</param>
+    /// <exception cref="CommandException">A filter seems to be meant for a part of a value.</exception>
+    public void Review(CliContext context, List<RpcMember> members, MemberSelection selection)
     {
-        string expression = filter switch
+        List<KeyValuePair<ByteString, ByteString>> filters = Command.ReadPairs(_tags);
+        List<RpcMember> required = members.FindAll(selection.IsRequired);
+        if (new TagFilters(filters).FindNarrowing(
+            selection.Target.Nodes, required.ConvertAll(static one => (one.Name, one.Tags)), Spelling) is { } error)
         {
-            ['^', '(', .. string inner, ')', '$'] when Anchored(inner) == filter => inner,
-            _ when Anchored(filter) == filter => filter,
-            _ => $".*({filter}).*",
-        };
-        return "-tag=" + ShellWord.Of($"{tag}={expression}");
-    }
-
-    private static string Anchored(string expression)
-    {
-        if (expression.Contains('|'))
-        {
-            return $"^({expression})$";
+            throw new CommandException(VisibleText.Of($"Error: {error}"));
         }
 
-        return expression is ['^', .., not '\\', '$'] ? expression : $"^{expression}$";
+        foreach ((ByteString tag, ByteString expression) in filters)
+        {
+            ClusterSelection.WarnOfMissingTag(context, tag, expression, required);
+        }
     }
+
+    /// <returns>The flag that gives this filter of the wire.</returns>
+    public static string FlagOf(string tag, string filter) => Spelling(tag, filter switch
+    {
+        ['^', '(', .. string inner, ')', '$'] when TagFilters.Anchor(inner) == filter => inner,
+        _ when TagFilters.Anchor(filter) == filter => filter,
+        _ => $".*({filter}).*",
+    });
+
+    private static string Spelling(string tag, string expression) => "-tag=" + ShellWord.Of($"{tag}={expression}");
 
     private static string? MistakeIn(string tag, string expression)
     {
-        string flag = "-tag=" + ShellWord.Of($"{tag}={expression}");
-        string Spelling(string meant) => "-tag=" + ShellWord.Of($"{tag}={meant}");
-
+        string flag = Spelling(tag, expression);
         if (expression.Length == 0)
         {
-            return $"{flag} has no expression, and would select every node. Is a variable empty? For the nodes "
-                + $"without that tag, write {Spelling("^$")}";
+            return $"{flag} has no expression. Is a variable empty? For the nodes without that tag, write "
+                + Spelling(tag, "^$");
         }
 
         bool isWildcard = expression.AsSpan().ContainsAny('*', '?')
             && !expression.Contains(".*", StringComparison.Ordinal) && !expression.AsSpan().ContainsAny(_operators);
+        string notWildcard =
+            $"{flag} takes a regular expression, not a shell wildcard. Write {Spelling(tag, FromWildcard(expression))}";
         if (!Re2Regex.TryCreate(ByteText.ToBytes(expression), anchored: false, out Re2Regex? compiled, out _))
         {
             // The target names any other error.
-            return isWildcard
-                ? $"{flag} takes a regular expression, not a shell wildcard. Write {Spelling(FromWildcard(expression))}"
-                : null;
+            return isWildcard ? notWildcard : null;
         }
 
-        if (expression.Trim('^', '$') == ".*" || !MatchesEverything(compiled, expression))
+        if (expression.Trim('^', '$') == ".*" || !MatchesEmptyPiece(compiled, expression))
         {
             return null;
         }
 
         return isWildcard
-            ? $"{flag} is a regular expression that matches every value, not a shell wildcard. "
-                + $"Write {Spelling(FromWildcard(expression))}"
-            : $"{flag} matches every value, and would select every node. Is a variable empty? If that is meant, "
-                + $"write {Spelling(".*")}";
+            ? notWildcard
+            : $"{flag} also selects the nodes without that tag. Is a variable empty? If that is meant, write "
+                + Spelling(tag, TagFilters.Anchor(expression));
     }
 
-    // Such an expression matches an empty piece of any value. One that is anchored at both ends, like ^$ or ^[^x]*$,
-    // fails on a value with all kinds of characters.
-    private static bool MatchesEverything(Re2Regex compiled, string expression)
+    // With anchors at both ends, like ^$ or ^[^x]*$, the user means the empty value. Such an expression fails on a
+    // value with all kinds of characters.
+    private static bool MatchesEmptyPiece(Re2Regex compiled, string expression)
     {
         List<byte> mixed = [.. ByteText.ToBytes(expression)];
         for (byte letter = 0; letter < 0x80; letter++)

@@ -10,6 +10,7 @@ using Serf.Cli.Signing;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Linux.Runtime;
+using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 
@@ -52,6 +53,12 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
 
     /// <summary>The command has <c>-expect</c>, so a hint may suggest it.</summary>
     public bool HasExpectFlag { get; init; } = true;
+
+    /// <summary>The nodes from <c>-node</c>, which count even without a handler.</summary>
+    public IReadOnlyList<ByteString> Named
+    {
+        init => _outcome.MarkNamed(value);
+    }
 
     /// <summary>Nodes that should respond, for the progress line.</summary>
     public List<string> Expected { get; init; } = [];
@@ -350,7 +357,8 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
         {
             Results = report.Results.Select(static result => result with { Output = [] }).ToList(),
         };
-        bool isPlain = !report.IsCounted || (report is { IsSuccess: true, ReplacedBy: null }
+        bool isIdle = !report.IsCounted && !(Reports.ContainsKey(node) && _outcome.Of(node) == NodeOutcome.Failed);
+        bool isPlain = isIdle || (report is { IsSuccess: true, ReplacedBy: null }
             && report.LastResults.TrueForAll(static result => result.Attempt <= 1));
         if (isPlain && context.IsTerminal && Expected.Count > UnfoldedCountMax)
         {

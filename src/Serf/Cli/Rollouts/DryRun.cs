@@ -112,6 +112,7 @@ internal sealed class DryRun(CliContext context, RpcClient client, bool isJson, 
         if (outcome is null && Goal is { } goal)
         {
             outcome = new(goal);
+            outcome.MarkNamed(selection.Target.Nodes);
         }
 
         // A job needs no particular node.
@@ -126,7 +127,6 @@ internal sealed class DryRun(CliContext context, RpcClient client, bool isJson, 
     private List<RpcMember> Everywhere(ClusterSelection selection)
     {
         List<RpcMember> members = selection.Select(request.Name, isQuery: false);
-        selection.WarnOfPartialMatches(members);
         selection.MentionLeft(members);
         members = members.FindAll(selection.IsRequired);
         members.Sort(static (one, other) => one.Name.CompareTo(other.Name));

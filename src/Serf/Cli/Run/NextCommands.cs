@@ -36,7 +36,8 @@ internal sealed class NextCommands(FlagSet flags, string[] words) : INextCommand
         : Rollback(arguments);
 
     /// <param name="arguments">Any flags, the name and the version, ready for a shell.</param>
-    public string Deploy(string arguments) => $"serf deploy{Typed("rpc-addr", "rpc-auth-file", "sign")} {arguments}";
+    public string Deploy(string arguments) =>
+        $"serf deploy{Typed("rpc-addr", "rpc-auth-file", "sign", "n")} {arguments}";
 
     private string Typed(params List<string> names)
     {

@@ -20,19 +20,13 @@ internal sealed class HandlerEdits(ListSetting setting, List<string> added, List
     /// <param name="own">The settings of the setup's file.</param>
     /// <param name="others">Those of the operator's files.</param>
     /// <exception cref="SerfException">
-    /// A handler to add has no command, or one to remove is in one of the operator's files or is named in part.
+    /// A handler to remove is in one of the operator's files or is named in part.
     /// </exception>
     public void Apply(AgentConfig own, AgentConfig others, TextWriter warnings)
     {
         if (added.Count == 0 && removed.Count == 0)
         {
             return;
-        }
-
-        if (added.Find(IsOnlyFilter) is { } filter)
-        {
-            throw new SerfException($"-add-{Word}: {GoText.Quote(filter)} has no command. Write it as "
-                + $"{GoText.Quote(filter + "=COMMAND")}. Nothing was changed");
         }
 
         List<string> handlers = [.. own.Get(setting)];
@@ -64,12 +58,26 @@ internal sealed class HandlerEdits(ListSetting setting, List<string> added, List
         own.Add(setting, handlers);
     }
 
+    /// <summary>Refuses a list for <c>-event-handler</c> that would remove a handler which nobody has named.</summary>
+    /// <param name="before">The handlers in the setup's file.</param>
+    /// <param name="listed">Those that replace them.</param>
+    /// <exception cref="SerfException">It would.</exception>
+    public void ThrowIfOmitted(IReadOnlyList<string> before, List<string> listed)
+    {
+        HashSet<string> kept = [.. listed.Concat(added).Select(WithoutOptions)];
+        if (before.FirstOrDefault(one => !kept.Contains(WithoutOptions(one)) && !IsRemoved(one)) is { } omitted)
+        {
+            throw new SerfException($"-event-{Word} lists all {Word}s, and omits {GoText.Quote(omitted)}. To add one, "
+                + $"use -add-{Word}. To replace them all, put an empty '-event-{Word}=' first. Nothing was changed");
+        }
+    }
+
+    private static string WithoutOptions(string handler) => handler.Split('=', 2) is [string words, string command]
+        ? $"{HandlerRule.FiltersIn(words.Split(','))}={command}"
+        : handler;
+
     private bool IsRemoved(string handler) =>
         removed.Exists(name => IsNamed(handler, name) || HasFilter(handler, name));
-
-    // The agent would run this as a command, for every event.
-    private static bool IsOnlyFilter(string handler) => handler.Length > 0 && !handler.Contains('=')
-        && EventFilter.ParseList(ByteText.ToBytes(handler)).Any(static filter => filter.IsValid || filter.IsForJobs);
 
     private static bool IsPartlyNamed(string handler, string name) =>
         handler.Split('=', 2) is [string filters, _] && filters.Split(',').Contains(name);

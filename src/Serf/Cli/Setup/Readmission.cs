@@ -40,11 +40,14 @@ internal sealed class Readmission(SetupFiles files, CliContext context)
 
     /// <summary>Comes before the change itself, so that no crash forgets a removal. A failure prevents none.</summary>
     /// <param name="admitted">The result of <see cref="Filter"/>.</param>
+    /// <param name="names">Further names under which people are removed.</param>
     /// <param name="isWholeList">A later version of a deploy that runs this command supersedes it.</param>
-    public void Record(List<Signer> lost, List<string> admitted, bool isWholeList)
+    public void Record(List<Signer> lost, List<string> admitted, List<string> names, bool isWholeList)
     {
         byte[] before = _removed.ToFile();
         ulong serial = isWholeList && _step is not null ? _step.Serial : RemovedSigners.ByHand;
+        names.ForEach(_removed.AddName);
+        lost.ForEach(signer => _removed.AddName(signer.Name));
         lost.ForEach(signer => _removed.Add(signer.Key, serial));
         admitted.ForEach(entry => _removed.Forget(Signer.Of(entry).Key));
         if (_removed.Flaw is not null || before.AsSpan().SequenceEqual(_removed.ToFile()))

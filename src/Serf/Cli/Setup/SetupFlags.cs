@@ -1,8 +1,12 @@
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Configuration;
+using Serf.Agent.Handlers;
+using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cli.Setup.Service;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
 namespace Serf.Cli.Setup;
 
@@ -22,7 +26,8 @@ internal sealed class SetupFlags(FlagSet flags)
           -dir=DIR                  Put all files into this directory. Default: the
                                     installed service's directories, or else ~/.serf.
           -event-handler=SPEC       Handler, as for "serf agent". May be repeated.
-                                    Replaces all earlier ones. Default: none.
+                                    Must list all earlier ones, unless an empty one
+                                    comes first, or in a deploy. Default: none.
           -event-worker=SPEC        The same for persistent handlers. Default: none.
           -http-addr=ADDRESS        Serve the dashboard and the HTTP API there, such
                                     as 127.0.0.1:7374. Default: none.
@@ -43,7 +48,9 @@ internal sealed class SetupFlags(FlagSet flags)
                                     run". KEY is an ssh-ed25519 public key or one from
                                     "serf keygen -sign", its file, or - for stdin. May
                                     be repeated. Default: none.
-          -tag=KEY=VALUE            Tag for this node. May be repeated. Default: none.
+          -tag=KEY=VALUE            Tag for this node. May be repeated. Must list all
+                                    earlier tags, unless an empty one comes first, or in
+                                    a deploy. Default: none.
         """;
 
     private readonly Flag<List<string>> _addedHandlers = flags.AddList("add-handler");
@@ -88,11 +95,66 @@ internal sealed class SetupFlags(FlagSet flags)
         || _addedHandlers.IsSet || _removedHandlers.IsSet || _removedSigners.IsSet
         || _addedWorkers.IsSet || _removedWorkers.IsSet || _openedNames.IsSet || _closedNames.IsSet;
 
-    public List<HandlerEdits> HandlerEdits =>
-    [
-        new(Settings.EventHandlers, _addedHandlers.Value, _removedHandlers.Value),
-        new(Settings.EventWorkers, _addedWorkers.Value, _removedWorkers.Value),
-    ];
+    public List<HandlerEdits> HandlerEdits => [ScriptEdits, WorkerEdits];
+
+    private HandlerEdits ScriptEdits => new(Settings.EventHandlers, _addedHandlers.Value, _removedHandlers.Value);
+
+    private HandlerEdits WorkerEdits => new(Settings.EventWorkers, _addedWorkers.Value, _removedWorkers.Value);
+
+    private Flag<List<string>> GivenTags => new() { Value = _tags.Value.FindAll(static tag => tag.Length > 0) };
+
+    /// <exception cref="SerfException">The agent would misread a handler.</exception>
+    public void CheckHandlers(CliContext context)
+    {
+        (string Name, Flag<List<string>> Flag)[] lists =
+        [
+            ("event-handler", _handlers), ("event-worker", _workers),
+            ("add-handler", _addedHandlers), ("add-worker", _addedWorkers),
+        ];
+        foreach ((string name, Flag<List<string>> flag) in lists)
+        {
+            foreach (string handler in flag.Value)
+            {
+                // A deploy that an earlier release has kept must still work on a new node.
+                if (HandlerSpelling.MistakeIn(handler) is { } mistake
+                    && DeployStep.OfThisProcess(context.Environment) is not { IsReplay: true })
+                {
+                    throw new SerfException($"-{name}: {GoText.Quote(handler)} {mistake}. Nothing was changed");
+                }
+            }
+        }
+    }
+
+    /// <summary>A list replaces all earlier values, which is easily taken for adding.</summary>
+    /// <param name="before">The settings of the setup's file.</param>
+    /// <exception cref="SerfException">A list without an empty value omits a tag or a handler.</exception>
+    public void CheckLists(AgentConfig before)
+    {
+        if (_handlers.IsSet && !_handlers.Value.Contains(""))
+        {
+            ScriptEdits.ThrowIfOmitted(before.Get(Settings.EventHandlers), _handlers.Value);
+        }
+
+        if (_workers.IsSet && !_workers.Value.Contains(""))
+        {
+            WorkerEdits.ThrowIfOmitted(before.Get(Settings.EventWorkers), _workers.Value);
+        }
+
+        if (!_tags.IsSet || _tags.Value.Contains(""))
+        {
+            return;
+        }
+
+        SortedDictionary<string, string> listed = Read().Get(Settings.Tags);
+        string[] omitted = [.. before.Get(Settings.Tags).Where(tag => !listed.ContainsKey(tag.Key))
+            .Select(static tag => "-tag=" + ShellWord.Of($"{tag.Key}={tag.Value}"))];
+        if (omitted.Length > 0)
+        {
+            throw new SerfException("-tag lists all tags, and omits some. To keep them, add "
+                + $"{string.Join(' ', omitted)}, or use 'serf tags -set'. To replace them all, put an empty '-tag=' "
+                + "first. Nothing was changed");
+        }
+    }
 
     public OpenNameEdits ReadOpenNames(CliContext context) => new(_openedNames.Value, _closedNames.Value, context);
 
@@ -109,7 +171,7 @@ internal sealed class SetupFlags(FlagSet flags)
         config.Add(Settings.HttpAddress, _http.Value);
         config.Add(Settings.Interface, _interface.Value);
         config.Add(Settings.NodeName, _node.Value);
-        foreach ((ByteString key, ByteString value) in Command.ReadPairs(_tags))
+        foreach ((ByteString key, ByteString value) in Command.ReadPairs(GivenTags))
         {
             config.Add(Settings.Tags, new() { [key.ToString()] = value.ToString() });
         }

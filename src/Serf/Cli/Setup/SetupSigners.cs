@@ -1,6 +1,8 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Agent.Configuration;
+using Serf.Agent.Handlers;
 using Serf.Agent.Invites;
 using Serf.Agent.Signing;
 using Serf.Cli.Client;
@@ -14,13 +16,14 @@ namespace Serf.Cli.Setup;
 
 /// <summary>Decides who may use <c>serf run</c> on a new node, and tells the operator.</summary>
 /// <param name="own">The entries from <c>-signer</c>.</param>
-/// <param name="removed">The names from <c>-remove-signer</c>.</param>
+/// <param name="removed">The values of <c>-remove-signer</c>: names, or the comments of keys.</param>
 internal sealed class SetupSigners(List<string> own, List<string> removed, CliContext context)
 {
     private const string Advice = " To add signers, see \"Commands\" in the manual's security page.";
 
     private readonly List<(string Name, string Path)> _removals = [];
     private readonly List<SignerListing> _lost = [];
+    private readonly List<SignerListing> _listed = [];
     private List<string> _inherited = [];
     private string _note = "";
 
@@ -40,13 +43,19 @@ internal sealed class SetupSigners(List<string> own, List<string> removed, CliCo
     /// <exception cref="SerfException">One of them would keep a right through a file of the operator.</exception>
     public void PlanRemoval(NodePlace place)
     {
-        ConfigWarnings warnings = new(isCheck: false);
-        foreach (string name in removed)
+        if (removed.Count == 0)
         {
-            bool isListed = false;
-            foreach (string path in ConfigFile.PathsIn(place.ConfigDirectory, warnings))
+            return;
+        }
+
+        ConfigWarnings warnings = new(isCheck: false);
+        List<(string Path, List<SignerListing> Listings)> files = ConfigFile.PathsIn(place.ConfigDirectory, warnings)
+            .ConvertAll(path => (path, SignerListing.In(ConfigFile.Load(path, warnings)[0])));
+        files.ForEach(file => _listed.AddRange(file.Listings));
+        foreach (string name in removed.SelectMany(word => NamesFor(word, _listed)).Distinct())
+        {
+            foreach ((string path, List<SignerListing> listings) in files)
             {
-                List<SignerListing> listings = SignerListing.In(ConfigFile.Load(path, warnings)[0]);
                 if (listings.Find(listing => listing.Signer.Name == name) is not { } found)
                 {
                     continue;
@@ -58,16 +67,32 @@ internal sealed class SetupSigners(List<string> own, List<string> removed, CliCo
                         + "key there, and repeat this command. Nothing was changed");
                 }
 
-                isListed = true;
                 _removals.Add((name, path));
                 _lost.AddRange(listings.FindAll(
                     listing => !own.Exists(entry => Signer.Of(entry).Key == listing.Signer.Key)));
             }
+        }
+    }
 
-            if (!isListed)
-            {
-                context.Error.Write($"Warning: this node has no signer {GoText.Quote(name)}\n");
-            }
+    /// <summary>Whoever mistypes a name believes that the person is gone. Follows <see cref="PlanRemoval"/>.</summary>
+    /// <param name="admission">Null unless the node is about to take over its inviter's lists.</param>
+    /// <exception cref="SerfException">A name to remove is nobody's, and never was.</exception>
+    public void ThrowIfUnknown(SetupFiles files, AdmissionResponse? admission)
+    {
+        // A new server has never had a person who was removed before it joined.
+        if (removed.Count == 0 || DeployStep.OfThisProcess(context.Environment) is { IsReplay: true })
+        {
+            return;
+        }
+
+        List<SignerListing> known = [.. _listed, .. ListingsOf(admission?.Signers ?? [])];
+        RemovedSigners earlier = admission?.Removed ?? RemovedSigners.Load(files.KeyringPath);
+        if (removed.Find(word => NamesFor(word, known).Count == 0 && !earlier.HasName(word)) is { } unknown)
+        {
+            string names = string.Join(", ", known.Select(static listing => listing.Signer.Name).Distinct());
+            throw new SerfException(
+                $"-remove-signer: this node has no signer {GoText.Quote(SecretMask.Text(unknown))}. "
+                + (names.Length > 0 ? $"Its signers are: {names}. " : "") + "Nothing was changed");
         }
     }
 
@@ -106,11 +131,12 @@ internal sealed class SetupSigners(List<string> own, List<string> removed, CliCo
     public void Write(SetupFiles files, bool isRoot, bool hasNewRights, bool isBrief)
     {
         Readmission readmission = new(files, context);
+        List<string> declined = [.. removed.SelectMany(word => NamesFor(word, ListingsOf(_inherited)))];
         List<string> admitted =
-            [.. readmission.Filter(own), .. _inherited.FindAll(entry => !removed.Contains(Signer.Of(entry).Name))];
+            [.. readmission.Filter(own), .. _inherited.FindAll(entry => !declined.Contains(Signer.Of(entry).Name))];
         List<Signer> lost = _lost.ConvertAll(static listing => listing.Signer);
-        lost.AddRange(_inherited.ConvertAll(Signer.Of).FindAll(signer => removed.Contains(signer.Name)));
-        readmission.Record(lost, admitted, isWholeList: false);
+        lost.AddRange(_inherited.ConvertAll(Signer.Of).FindAll(signer => declined.Contains(signer.Name)));
+        readmission.Record(lost, admitted, removed, isWholeList: false);
         foreach ((string name, string path) in _removals)
         {
             ServiceFiles.Remove(path);
@@ -142,7 +168,7 @@ internal sealed class SetupSigners(List<string> own, List<string> removed, CliCo
             bool isUsual = listing.Place.Contains(files.SignerPath(listing.Signer.Name), StringComparison.Ordinal);
             hasOthers |= !isUsual;
             string source = files.Had(listing.Signer.Key) || !isUsual ? listing.Place
-                : own.Contains(listing.Text) ? ""
+                : own.Exists(entry => Signer.Of(entry) == listing.Signer) ? ""
                 : " (from the inviting node)";
             context.Output.Write($"  {listing.Text}{source}\n");
         }
@@ -151,4 +177,26 @@ internal sealed class SetupSigners(List<string> own, List<string> removed, CliCo
             + (hasOthers ? ", after you have removed the person's keys from your own files.\n" : ".\n")
             + (isRoot ? "For all servers, see \"Add and remove people\" in the guide.\n" : ""));
     }
+
+    /// <returns>The people whom a value of <c>-remove-signer</c> names.</returns>
+    private static List<string> NamesFor(string word, List<SignerListing> listings)
+    {
+        List<SignerListing> named = listings.FindAll(one => one.Signer.Name == word);
+        if (named.Count == 0 && word.Length > 0)
+        {
+            named = listings.FindAll(one => one.Comment == word);
+        }
+
+        // An invite passes no comments on, and earlier releases have kept none.
+        if (named.Count == 0 && !word.Contains(' ', StringComparison.Ordinal))
+        {
+            named = listings.FindAll(
+                one => one.Comment.Length == 0 && one.Signer.Name == SignerArgument.NameInComment(word));
+        }
+
+        return [.. named.Select(static one => one.Signer.Name).Distinct()];
+    }
+
+    private static List<SignerListing> ListingsOf(List<string> entries) =>
+        entries.ConvertAll(static entry => new SignerListing("", Signer.Of(entry), entry, ""));
 }

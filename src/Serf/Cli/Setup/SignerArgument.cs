@@ -4,6 +4,7 @@ using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Agent.Handlers;
+using Serf.Agent.Signing;
 using Serf.Cli.Parsing;
 using Serf.Cli.Signing;
 using Serf.Cluster.Signing;
@@ -17,6 +18,7 @@ namespace Serf.Cli.Setup;
 internal static class SignerArgument
 {
     private const int FileSizeMax = 64 * 1024;
+    private const int CommentLengthMax = 256;
 
     /// <param name="value">A public key or its file, perhaps after <c>NAME:</c>.</param>
     /// <returns>An entry for <c>run_signers</c>.</returns>
@@ -80,6 +82,12 @@ internal static class SignerArgument
             : throw new SerfException(Flag + ": the file has no key, so nobody could run a command here any more");
     }
 
+    /// <summary>A valid entry without the comment of its key.</summary>
+    public static string Bare(string entry) => Signer.Parse(entry, out _, out string bare) is null ? entry : bare;
+
+    /// <summary>The person's name in the comment of an SSH key: anna for anna@laptop.</summary>
+    public static string NameInComment(string comment) => comment.Split('@', ':')[0];
+
     // "cat" joins two lines if the first file lacks its last line break.
     private static void CheckComment(string line, string source, CliContext context)
     {
@@ -105,9 +113,16 @@ internal static class SignerArgument
         name = name.Length > 0 ? name : NameOf(key, path);
         string entry = $"{(name.Length > 0 ? name : "the signer")}:{key}";
         return Signer.Parse(entry, out string error, out string bare) is null ? throw Error(source, error)
-            : name.Length > 0 ? bare
+            : name.Length > 0 ? WithComment(bare, entry)
             : throw Error(source, "the key does not say whose it is. Put a name before it, as in NAME:KEY");
     }
+
+    // A short and printable comment is kept, because -remove-signer takes it.
+    private static string WithComment(string bare, string entry) =>
+        SignerListing.CommentOf(entry) is { Length: > 0 and <= CommentLengthMax } comment
+        && VisibleText.Of(comment) == comment && JoinedLines.KeyCount(entry) <= 1
+            ? $"{bare} {comment}"
+            : bare;
 
     private static SerfException Error(string source, string text) => new($"{source}: {text}");
 
@@ -124,7 +139,7 @@ internal static class SignerArgument
     {
         string file = Path.GetFileName(path);
         return key.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries) is [_, _, string comment, ..]
-            && IsSsh(key) && comment.Split('@', ':')[0] is { Length: > 0 } user ? user
+            && IsSsh(key) && NameInComment(comment) is { Length: > 0 } user ? user
             : file.EndsWith(".pub", StringComparison.Ordinal) && !file.StartsWith("id_", StringComparison.Ordinal)
                 ? file[..^".pub".Length].Split(':')[0]
             : "";

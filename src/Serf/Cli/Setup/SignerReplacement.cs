@@ -57,7 +57,7 @@ internal sealed class SignerReplacement(NodePlace place, List<string> entries, C
         }
 
         List<Signer> lost = listed.ConvertAll(static listing => listing.Signer).FindAll(signer => !HasKey(signer));
-        readmission.Record(lost, entries, isWholeList: true);
+        readmission.Record(lost, entries, names: [], isWholeList: true);
         paths.ForEach(path => RootMode.KeepSigners(path, entry => _wanted.Contains(Signer.Of(entry))));
         files.WriteSigners(entries);
         if (place.IsService && RootMode.IsOn)
@@ -137,7 +137,7 @@ internal sealed class SignerReplacement(NodePlace place, List<string> entries, C
             ByteString key = Signer.Of(entry).Key;
             if (!listed.Exists(listing => listing.Signer.Key == key))
             {
-                context.Output.Write($"{added} {entry}\n");
+                context.Output.Write($"{added} {SignerArgument.Bare(entry)}\n");
             }
         }
     }

@@ -163,14 +163,6 @@ internal static partial class ProcessTable
         return oldest;
     }
 
-    /// <summary>Whether a pipe of this process is the stdout of one that this user may inspect.</summary>
-    public static bool IsOutputOfProcess(int descriptor)
-    {
-        string pipe = TargetOf($"/proc/self/fd/{descriptor}");
-        return pipe.StartsWith("pipe:", StringComparison.Ordinal)
-            && All().Exists(process => TargetOf($"/proc/{process}/fd/1") == pipe);
-    }
-
     /// <summary>Whether a pipe of this process is the stdout or the stderr of another.</summary>
     public static bool PrintsTo(int process, int descriptor)
     {

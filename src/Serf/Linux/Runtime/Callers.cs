@@ -29,20 +29,4 @@ internal static class Callers
 
         return false;
     }
-
-    /// <summary>Whether a flag was typed at a prompt, or into the command line of <c>script -c</c>.</summary>
-    public static bool HaveTyped(string flag, Func<string, string?> environment)
-    {
-        int caller = Libc.ParentProcess();
-        CallingShell? shell = CallingShell.Of(caller);
-        if (shell is { IsInteractive: true })
-        {
-            // A shell names the program that it starts. That may be a script, which has ended with exec.
-            return environment("_") is { } started && CallingShell.IsSameFile(started, "/proc/self/exe");
-        }
-
-        int recorder = shell is null ? caller : ProcessTable.ParentOf(caller);
-        return ProcessTable.ArgumentsOf(recorder) is ["script", ..] words
-            && words.Exists(word => word.Contains(flag, StringComparison.Ordinal));
-    }
 }

@@ -8,7 +8,6 @@ internal sealed class WaitingInput
 {
     private const int KindMask = 0xF000;
     private const int KindPipe = 0x1000;
-    private const int LookBackSizeMax = 4096;
 
     private readonly FileStat _stat;
 
@@ -24,38 +23,25 @@ internal sealed class WaitingInput
 
     private bool IsPipe => (_stat.Mode & KindMask) == KindPipe;
 
-    /// <summary>Whether the text is in what has last been read of a file.</summary>
-    public bool HasPassed(ReadOnlySpan<byte> text)
-    {
-        long offset = Libc.OffsetOf(Descriptor);
-        Span<byte> passed = stackalloc byte[(int)Math.Clamp(offset, 0, LookBackSizeMax)];
-        _ = Libc.ReadAt(Descriptor, offset - passed.Length, passed, out int count);
-        return passed[..count].IndexOf(text) >= 0;
-    }
-
-    /// <param name="patience">How long to wait for the writer to finish.</param>
-    public unsafe InputState StateAfter(TimeSpan patience)
+    /// <summary>Whether nothing is left to read, and nothing can arrive. A terminal or a device has ended.</summary>
+    /// <param name="patience">How long to wait for an empty pipe or socket to end, or to get its first byte.</param>
+    public unsafe bool HasEnded(TimeSpan patience)
     {
         if (IsFile)
         {
             // Files in /proc have no size.
             _ = Libc.ReadAt(Descriptor, Libc.OffsetOf(Descriptor), stackalloc byte[1], out int count);
-            return count > 0 ? InputState.Complete : InputState.None;
+            return count == 0;
         }
 
         if (!IsPipe && !_stat.IsSocket)
         {
-            return InputState.None;
+            return true;
         }
 
-        PollEntry entry = new() { Descriptor = Descriptor, Events = Libc.PollPeerClosed };
+        PollEntry entry = new() { Descriptor = Descriptor, Events = Libc.PollIn | Libc.PollPeerClosed };
         _ = Libc.Poll(&entry, 1, (int)patience.TotalMilliseconds);
         bool isClosed = (entry.Returned & (Libc.PollHangup | Libc.PollPeerClosed)) != 0;
-        if (Libc.CountUnread(Descriptor) > 0)
-        {
-            return isClosed ? InputState.Complete : InputState.Unfinished;
-        }
-
-        return isClosed ? InputState.None : InputState.Idle;
+        return isClosed && Libc.CountUnread(Descriptor) <= 0;
     }
 }

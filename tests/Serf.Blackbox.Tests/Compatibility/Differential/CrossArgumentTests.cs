@@ -22,7 +22,7 @@ public sealed class CrossArgumentTests : CrossTest
         [], ["bogus"], [""], ["-version"], ["-x"], ["--", "members"], ["bogus", "-h"],
         ["-h", "bogus"],
         ["-h"], ["-help"], ["--help"], ["-v"], ["--version"], ["version"], ["version", "-h"], ["-h", "-v"],
-        ["version", "more", "-words"], ["event", "-v"], ["event", "--", "-v"], ["-version", "version"],
+        ["event", "-v"], ["event", "--", "-v"], ["-version", "version"],
         ["-x", "members"], ["-x", "version"], ["keygen", "-h"], ["agent", "-h"],
         ["agent", "-help", "-node=x"],
         ["members", "-format=json", "--help"],
@@ -47,7 +47,7 @@ public sealed class CrossArgumentTests : CrossTest
         ["query", "-no-ack=x", "q"],
         ["reachability", "-nope"], ["reachability", "-verbose=x"], ["rtt", "-nope"], ["tags"],
         ["tags", "-set"],
-        ["tags", "-nope"], ["tags", "a=b"],
+        ["tags", "-nope"],
     ];
 
     // No agent listens at these addresses, and some are no addresses.
@@ -115,15 +115,11 @@ public sealed class CrossArgumentTests : CrossTest
     public void Both_command_lines_make_keys_of_one_form()
     {
         Require.Peer();
-        foreach (string[] arguments in new string[][] { ["keygen"], ["keygen", "-nope", "more"] })
+        foreach (Corner corner in Corners()[..2])
         {
-            foreach (Corner corner in Corners()[..2])
-            {
-                CliResult result = corner.RunWith(Nowhere(), arguments);
-                Xunit.Assert.Matches("^[A-Za-z0-9+/]{43}=\n$", result.Output);
-                Xunit.Assert.Matches(arguments.Length == 1 ? @"\A\z" : @"\A(Warning: the arguments .*\n)?\z", result.Error);
-                Xunit.Assert.Equal(0, result.ExitCode);
-            }
+            CliResult result = corner.RunWith(Nowhere(), "keygen");
+            Xunit.Assert.Matches("^[A-Za-z0-9+/]{43}=\n$", result.Output);
+            Xunit.Assert.Equal((0, ""), (result.ExitCode, result.Error));
         }
     }
 

@@ -54,7 +54,6 @@ public abstract class PortContractTests
         { "clear mail", $"cancel {Waiting}", "clear-queue mail: jobs cancelled: 1, " },
         { "clear-failed mail", "cancel 2-00000000000000ff", "clear-failed-jobs mail: jobs cancelled: 2, " },
         { "delete mail", "delete mail", "delete-queue mail: jobs cancelled: 3, " },
-        { "skip worker", $"cancel {Waiting}", "" },
     };
 
     /// <summary>Request, the start of the agent's call, and the status if the agent refuses.</summary>
@@ -167,10 +166,8 @@ public abstract class PortContractTests
         Assert.Empty(Agent.Calls.Concat(Agent.Audits));
     }
 
-    [Theory]
-    [InlineData("clear mail")]
-    [InlineData("skip worker")]
-    public void A_backlog_is_cancelled_in_confirmed_batches_that_spare_begun_and_later_jobs(string request)
+    [Fact]
+    public void A_backlog_is_cancelled_in_confirmed_batches_that_spare_begun_and_later_jobs()
     {
         const int Batch = BacklogCancellation.BatchCountMax;
         JobInfo waiting = Queues.Open[^1];
@@ -184,7 +181,7 @@ public abstract class PortContractTests
             Queues.Open.Add(waiting with { Id = new(2 * Batch, 1) });
         };
 
-        AssertFails(request, 503, "db2 did not confirm it");
+        AssertFails("clear mail", 503, "db2 did not confirm it");
         Assert.Equal([Batch, Batch + 2], cancelledCounts);
     }
 
@@ -245,6 +242,8 @@ public abstract class PortContractTests
         AssertSucceeds("skip plain");
         Assert.Equal(["Warn agent: Script 'plain' skipped events on request: 4"], Agent.Lines);
         AssertFails("skip other", 404, RpcNames.NoSuchHandler);
+        AssertFails("skip worker", 409, "serf queue -clear mail");
+        Assert.DoesNotContain(Agent.Calls, call => call.StartsWith("cancel ", StringComparison.Ordinal));
     }
 
     [Theory]

@@ -227,27 +227,34 @@ public sealed class ConfigVariablesTests
         Assert.Equal(Key, options.Get(Settings.EncryptKey));
     }
 
+    [Theory]
+    [InlineData("NODE", "SERF_AGENT_NODE: there is no such setting; did you mean SERF_AGENT_NODE_NAME?")]
+    [InlineData("RETRY_JION", "SERF_AGENT_RETRY_JION: there is no such setting; did you mean SERF_AGENT_RETRY_JOIN?")]
+    [InlineData("BIND_PORT", "SERF_AGENT_BIND_PORT: there is no such setting; did you mean SERF_AGENT_BIND?")]
+    [InlineData("RPC_AUTH: secret", "SERF_AGENT_RPC_AUTH...: there is no such setting; did you mean SERF_AGENT_RPC_AUTH?")]
+    [InlineData("GOSSIP_KEY", "SERF_AGENT_GOSSIP_KEY: there is no such setting. Rename or unset the variable")]
+    public void An_unknown_name_is_refused(string name, string error)
+    {
+        _variables["SERF_AGENT_" + name] = "secret";
+
+        Assert.Equal("Error: " + error, Assert.Throws<SerfException>(() => Load()).Message);
+    }
+
     [Fact]
-    public void Unknown_names_are_warned_of_except_service_links()
+    public void The_variables_of_a_linked_service_stop_nothing()
     {
         foreach (string name in (string[])
             [
-                "NODE", "RETRY_JION", "BIND_PORT", "RPC_AUTH: secret", "SERVICE_HOST", "SERVICE_PORT_GOSSIP",
-                "PORT_7946_UDP", "HTTP_PORT_80_TCP_ADDR",
+                "SERVICE_HOST", "SERVICE_PORT_GOSSIP", "PORT_7946_UDP", "HTTP_PORT_80_TCP_ADDR", "ENV_LANG",
+                "PORT_7946_TCP_PORT_START",
             ])
         {
-            _variables["SERF_AGENT_" + name] = "secret";
+            _variables["SERF_AGENT_" + name] = "1";
         }
 
         _variables["SERF_AGENT_PORT"] = _variables["SERF_AGENT_HTTP_PORT"] = "tcp://10.0.0.1:80";
-        Assert.Equal(
-            [
-                "Warning: SERF_AGENT_NODE: there is no such setting; did you mean SERF_AGENT_NODE_NAME?",
-                "Warning: SERF_AGENT_RETRY_JION: there is no such setting; did you mean SERF_AGENT_RETRY_JOIN?",
-                "Warning: SERF_AGENT_BIND_PORT: there is no such setting; did you mean SERF_AGENT_BIND?",
-                "Warning: SERF_AGENT_RPC_AUTH...: there is no such setting; did you mean SERF_AGENT_RPC_AUTH?",
-            ],
-            Load().WarningLines);
+        _variables["SERF_AGENT_NAME"] = "/web/serf-agent";
+        Assert.Empty(Load().WarningLines);
     }
 
     private AgentOptions Load(params string[] flags) => AgentOptions.Load(Arguments.Of(flags), Machine);

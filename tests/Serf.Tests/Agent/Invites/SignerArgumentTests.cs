@@ -21,14 +21,15 @@ public sealed class SignerArgumentTests : IDisposable
 
     [Theory]
     [InlineData($"anna:{Key}", "", Key)]
-    [InlineData($"anna:{Ssh} bob@laptop", "", Ssh)]
-    [InlineData($"{Ssh} anna@laptop at 12:30", "", Ssh)]
-    [InlineData("~/id_ed25519.pub", $"{Ssh} anna@laptop\r\n", Ssh)]
-    [InlineData("anna:~/id_ed25519.pub", $"{Ssh} bob@laptop\n", Ssh)]
+    [InlineData($"anna:{Ssh} bob@laptop", "", $"{Ssh} bob@laptop")]
+    [InlineData($"{Ssh} anna@laptop at 12:30", "", $"{Ssh} anna@laptop at 12:30")]
+    [InlineData($"anna:{Ssh} a\u001bb", "", Ssh)]
+    [InlineData("~/id_ed25519.pub", $"{Ssh} anna@laptop\r\n", $"{Ssh} anna@laptop")]
+    [InlineData("anna:~/id_ed25519.pub", $"{Ssh} bob@laptop\n", $"{Ssh} bob@laptop")]
     [InlineData("~/anna.pub", $"{Key}\n", Key)]
     [InlineData("~/anna.pub", Ssh, Ssh)]
     [InlineData("~/key", $"anna:{Key}\n", Key)]
-    [InlineData("-", $"{Ssh} anna@laptop\n", Ssh)]
+    [InlineData("-", $"{Ssh} anna@laptop\n", $"{Ssh} anna@laptop")]
     [InlineData("anna:-", $"{Key}\n", Key)]
     public void A_public_key_is_found_with_the_name_of_its_owner(string value, string content, string key) =>
         Assert.Equal("anna:" + key, Resolve(value, content));

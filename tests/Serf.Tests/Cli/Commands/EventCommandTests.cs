@@ -47,8 +47,7 @@ public sealed class EventCommandTests : IDisposable
     [Theory]
     [InlineData("1\n2\n", "event q", true)]
     [InlineData("1\n2\n", "event q payload", false)]
-    [InlineData("", "event q", false)]
-    public void Input_without_the_flag_stays_unread_and_gets_a_hint(string input, string words, bool hasHint)
+    public void Input_without_the_flag_stays_unread_and_a_person_gets_a_hint(string input, string words, bool hasHint)
     {
         using AnonymousPipeServerStream writer = new(PipeDirection.Out);
         using AnonymousPipeClientStream reader = new(PipeDirection.In, writer.ClientSafePipeHandle);
@@ -60,6 +59,7 @@ public sealed class EventCommandTests : IDisposable
             InputDescriptor = (int)reader.SafePipeHandle.DangerousGetHandle(),
             Output = output,
             Error = error,
+            IsErrorTerminal = true,
             Environment = name => name == "SERF_RPC_ADDR" ? _server.Address : null,
         };
         writer.Write(Encoding.UTF8.GetBytes(input));

@@ -88,7 +88,7 @@ public sealed class KeysCommandTests : IDisposable
         HashSet<string> keys = [];
         for (int count = 0; count < 20; count++)
         {
-            (int status, string output) = CliRun.Of(null, "keygen", "-whatever", "ignored").Result;
+            (int status, string output) = CliRun.Of(null, "keygen").Result;
             Assert.Equal((0, 45, '\n'), (status, output.Length, output[^1]));
             Assert.Equal(32, Convert.FromBase64String(output.TrimEnd('\n')).Length);
             keys.Add(output);

@@ -44,7 +44,7 @@ public sealed class DecodeCommandTests
 
     [Fact]
     public void Arguments_are_refused() => Assert.Equal(
-        (1, "", Usage + "\nToo many command line arguments. Packets are read from stdin.\n"),
+        (1, "", "Error: \"0b80\" is not a flag, and this command takes no arguments\n"),
         DecodeRun.Run(Stream.Null, "0b80"));
 
     [Fact]

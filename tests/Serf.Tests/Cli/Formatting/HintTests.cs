@@ -57,9 +57,9 @@ public sealed class HintTests : IDisposable
 
     [Theory]
     [InlineData("query -timeout=100ms -tag=role=web", "web", "web")]
-    [InlineData("event -tag=role=web", "web", "web")]
-    [InlineData("event -wait -tag=role=db|web", "db|web", "(db|web)")]
-    [InlineData("event -batch=1 -tag=role=web", "web", "web")]
+    [InlineData("query -timeout=100ms -tag=role=db|web", "db|web", "(db|web)")]
+    [InlineData("event -tag=role=web", null, null)]
+    [InlineData("event -batch=1 -tag=role=web", null, null)]
     [InlineData("query -timeout=100ms -tag=role=^web", null, null)]
     [InlineData("query -timeout=100ms -tag=role=web.*", null, null)]
     [InlineData("query -timeout=100ms -tag=role=web -node=m1", null, null)]
@@ -73,23 +73,6 @@ public sealed class HintTests : IDisposable
             pattern is null ? null : $"Hint: -tag=role={pattern} also selects longer values such as 'webmail' (m3); "
                 + $"to match whole values, use -tag='role=^{exact}$'",
             Array.Find(lines, static line => line.Contains("longer", StringComparison.Ordinal)));
-    }
-
-    [Theory]
-    [InlineData("event -tag=role=web", true)]
-    [InlineData("event -tag=role=web -node=m1,m3", true)]
-    [InlineData("query -timeout=100ms -tag=role=web", true)]
-    [InlineData("event -tag=role=web -node=m1", false)]
-    [InlineData("event -tag=role=^web$", false)]
-    [InlineData("event -tag=role=.*web.*", false)]
-    public void A_terminal_only_warns_of_a_word_that_matches_whole_and_longer_values(string command, bool warns)
-    {
-        _server.AddMember("m3", 3, MemberStatus.Alive, ("role", "webmail"));
-
-        CliRun run = CliRun.Of(_server, [], "", isTerminal: true, [.. command.Split(' '), "x"]);
-
-        Assert.Equal(warns, run.Error.Contains("Hint: -tag=role=web also selects", StringComparison.Ordinal));
-        Assert.DoesNotContain("Error", run.Output + run.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -145,20 +128,4 @@ public sealed class HintTests : IDisposable
             CliRun.Of(_server, "monitor").Output,
             StringComparison.Ordinal);
     }
-
-    [Theory]
-    [InlineData("event deploy v1 -wait", "wait", "Too many command line arguments. Only a name and payload must be specified.")]
-    [InlineData("query load x --rpc-auth=secret", "rpc-auth", "The arguments contain a flag that may have a secret.")]
-    [InlineData("force-leave m2 -prune", "prune", "A node name must be specified to force leave.")]
-    [InlineData("once backup -every=1m -- true", "every", "Expected KEY -- COMMAND after the options.")]
-    public void A_flag_after_the_arguments_gets_a_hint_instead_of_the_help(string line, string flag, string error) => Assert.Equal(
-        new CliRun(1, "", $"Hint: -{flag} is taken as an argument; put flags before the arguments\n{error}\n"),
-        CliRun.Of(_server, line.Split(' ')));
-
-    [Theory]
-    [InlineData("event deploy -wait", "Hint: -wait is taken as an argument; put flags before the arguments\n")]
-    [InlineData("event -- deploy -wait", "")]
-    [InlineData("event deploy -5", "")]
-    public void A_flag_in_place_of_the_payload_is_still_sent(string line, string hint) => Assert.Equal(
-        new CliRun(0, "Event 'deploy' dispatched! Coalescing enabled: true\n", hint), CliRun.Of(_server, line.Split(' ')));
 }

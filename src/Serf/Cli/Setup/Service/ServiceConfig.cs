@@ -5,6 +5,7 @@ using System.Text;
 using Serf.Agent.Configuration;
 using Serf.Agent.Lifecycle;
 using Serf.Cli.Commands;
+using Serf.Cli.Parsing;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 
@@ -29,7 +30,7 @@ internal static class ServiceConfig
             ServiceFiles.MakeDirectory(Path.GetDirectoryName(place.SocketPath)!);
         }
 
-        return AgentSetup.Check(Arguments(unit, variables), AgentMachine.Local with
+        return AgentSetup.Check(Arguments(unit, variables, isCheck: true), AgentMachine.Local with
         {
             Variable = name => variables.GetValueOrDefault(name),
             VariableNames = () => [.. variables.Keys],
@@ -38,7 +39,7 @@ internal static class ServiceConfig
 
     /// <summary>The settings of the machine's service from its files and flags, without checks.</summary>
     public static AgentOptions Load(CliContext context) => AgentOptions.Load(
-        Arguments(ServiceUnit.OfMachine, Variables(ServiceUnit.OfMachine, new(isUser: false, context))),
+        Arguments(ServiceUnit.OfMachine, Variables(ServiceUnit.OfMachine, new(isUser: false, context)), isCheck: false),
         SetupFiles.Machine);
 
     /// <summary>Splits at whitespace, with quotes and backslashes, as systemd does.</summary>
@@ -85,13 +86,13 @@ internal static class ServiceConfig
         }
     }
 
-    private static AgentArguments Arguments(ServiceUnit unit, Dictionary<string, string> variables)
+    private static AgentArguments Arguments(ServiceUnit unit, Dictionary<string, string> variables, bool isCheck)
     {
         NodePlace place = unit.Place;
         AgentFlags flags = new();
-        List<string> words = Split(variables.GetValueOrDefault("SERF_ARGS", ""));
-        if (flags.Set.Parse([.. ConfigFile.IsDirectory(place.ConfigDirectory)
-            ? ["-config-dir=" + place.ConfigDirectory] : (string[])[], .. words]) is { } error)
+        string[] first = ConfigFile.IsDirectory(place.ConfigDirectory) ? ["-config-dir=" + place.ConfigDirectory] : [];
+        string[] words = [.. first, .. Split(variables.GetValueOrDefault("SERF_ARGS", ""))];
+        if ((flags.Set.Parse(words) ?? (isCheck ? new StrayWords(flags.Set, words).OfArguments() : null)) is { } error)
         {
             throw new SerfException($"SERF_ARGS in {DefaultsPath}: {error}");
         }

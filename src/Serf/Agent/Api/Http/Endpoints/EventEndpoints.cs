@@ -146,7 +146,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             return RefusalByAll(name, target) ?? closed;
         }
 
-        error ??= RefusalOfKey(request);
+        error ??= CheckFilters(tags, nodes, isSigned: signature is not null) ?? RefusalOfKey(request);
 
         // Checked before the event is sent, because a client resends the event after an error.
         if (error is null && wait > TimeSpan.Zero && agent.NotReadyReason is { } notReadyReason)
@@ -172,7 +172,10 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             Key = request.Key,
         };
         RunFeed? feed = order.IsAwaited
-            ? new(request.Session, agent, feeds, wait, counts) { IsNew = true, Tail = tail, Access = request.Results }
+            ? new(request.Session, agent, feeds, wait, counts)
+            {
+                IsNew = true, Tail = tail, Access = request.Results, Named = nodes,
+            }
             : null;
         Publish(request, order, feed);
         return null;
@@ -295,9 +298,32 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         return json.EndObject() + "\n";
     }
 
+    private HttpError? CheckFilters(Tags tags, List<ByteString> nodes, bool isSigned)
+    {
+        if (tags.Count == 0)
+        {
+            return null;
+        }
+
+        TagFilters filters = new([.. tags.Entries]);
+        string? mistake = filters.Error;
+
+        // The signature covers the expressions, so this agent cannot add the anchors.
+        if (mistake is null && isSigned && !filters.IsAnchored)
+        {
+            mistake = "the filters of a signed event need their anchors. Sign and send "
+                + string.Join('&', filters.Anchored.ConvertAll(static one => $"tag={one.Key}={one.Value}"));
+        }
+
+        mistake ??= filters.FindNarrowing(nodes, agent.MembersOfCluster(), static (key, text) => $"tag={key}={text}");
+        return mistake is null ? null : new HttpError(400, mistake);
+    }
+
     /// <returns>Null for an event that is for all nodes, and at once.</returns>
     private static EventTarget? TargetOf(List<ByteString> nodes, Tags tags, TimeSpan delay) =>
-        nodes.Count + tags.Count > 0 || delay > TimeSpan.Zero ? new EventTarget(nodes, tags).WithDelay(delay) : null;
+        nodes.Count + tags.Count > 0 || delay > TimeSpan.Zero
+            ? new EventTarget(nodes, Tags.From(new TagFilters([.. tags.Entries]).Anchored)).WithDelay(delay)
+            : null;
 
     // An empty value is an error: a variable that is not set must not make the job run at once.
     private static HttpError? TakeDelay(HttpParameters parameters, out TimeSpan delay)

@@ -53,6 +53,12 @@ internal sealed class RunFeed(
     /// <summary>The event was sent for this request.</summary>
     public bool IsNew { get; init; }
 
+    /// <summary>The nodes that the request has named, which count even without a handler.</summary>
+    public IReadOnlyList<ByteString> Named
+    {
+        init => _outcome.MarkNamed(value);
+    }
+
     /// <summary>The client wants output: at most so many bytes behind each node's newest. Null for none.</summary>
     public long? Tail { get; init; }
 

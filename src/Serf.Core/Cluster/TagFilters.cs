@@ -1,0 +1,164 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Primitives.RegularExpressions;
+using Serf.Primitives.Text;
+using Serf.Wire.Messages;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// The tag filters of an event or a command as a user gives them: each must match the whole value. On the wire and in
+/// the store an expression matches anywhere, so the sender adds the anchors, and every release selects the same nodes.
+/// </summary>
+internal sealed class TagFilters(IReadOnlyList<KeyValuePair<ByteString, ByteString>> given)
+{
+    private static readonly char[] _itemSeparators = [',', ';', ' '];
+
+    /// <summary>The filters as they travel, each once.</summary>
+    public List<KeyValuePair<ByteString, ByteString>> Anchored { get; } = Anchor(given);
+
+    /// <summary>Null, or why a filter is most likely a variable that is not set.</summary>
+    public string? Error
+    {
+        get
+        {
+            foreach ((ByteString tag, ByteString expression) in given)
+            {
+                if (expression.IsEmpty)
+                {
+                    return $"the filter of the tag '{tag}' has no expression. For the nodes without it, write '^$'";
+                }
+            }
+
+            return null;
+        }
+    }
+
+    /// <summary>Whether the filters travel just as they were given.</summary>
+    public bool IsAnchored => Anchored.TrueForAll(filter => given.Contains(filter));
+
+    /// <returns>An expression that matches only whole values, or the same one if it is not valid.</returns>
+    public static string Anchor(string expression)
+    {
+        // Anchors could make it valid, as in "a)|(b", and its error would quote what nobody has written.
+        if (!Re2Regex.TryCreate(ByteText.ToBytes(expression), anchored: false, out _, out _))
+        {
+            return expression;
+        }
+
+        if (expression.Contains('|', StringComparison.Ordinal))
+        {
+            return expression is ['^', '(', .. string inner, ')', '$'] && IsGroupContent(inner)
+                ? expression
+                : $"^({expression})$";
+        }
+
+        return expression is ['^', .., not '\\', '$'] ? expression : $"^{expression}$";
+    }
+
+    /// <summary>
+    /// Finds a filter that seems to be meant for a part of a value: it is one item of a member's list, or it selects
+    /// nobody and is a part of a member's value.
+    /// </summary>
+    /// <param name="nodes">The nodes that the event names; empty for all.</param>
+    /// <param name="members">Those that could get the event.</param>
+    /// <param name="spell">Writes a tag and an expression as the user would.</param>
+    /// <returns>Null, or the error with the ways out.</returns>
+    public string? FindNarrowing(
+        IReadOnlyList<ByteString> nodes, IEnumerable<(ByteString Name, Tags Tags)> members,
+        Func<string, string, string> spell)
+    {
+        if (IsAnchored)
+        {
+            return null;
+        }
+
+        EventTarget whole = EventTarget.Of([.. nodes], Anchored);
+        EventTarget anywhere = EventTarget.Of([.. nodes], given);
+        bool selectsAny = false;
+        List<(ByteString Name, Tags Tags)> leftOut = [];
+        foreach ((ByteString name, Tags tags) in members)
+        {
+            if (whole.Selects(name, tags))
+            {
+                selectsAny = true;
+            }
+            else if (anywhere.Selects(name, tags))
+            {
+                leftOut.Add((name, tags));
+            }
+        }
+
+        foreach ((ByteString tag, ByteString expression) in given)
+        {
+            if (leftOut.Count > 0 && Re2Regex.TryCreate(
+                ByteText.ToBytes(Anchor(expression.ToString())), anchored: false, out Re2Regex? compiled, out _))
+            {
+                Filter filter = new(tag, expression.ToString(), compiled, spell);
+                foreach ((ByteString name, Tags tags) in leftOut)
+                {
+                    if (filter.NarrowingOf(name, tags[tag.Span].ToString(), selectsAny) is { } error)
+                    {
+                        return error;
+                    }
+                }
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>The same for a node's own list of members.</summary>
+    public string? FindNarrowing(
+        IReadOnlyList<ByteString> nodes, IEnumerable<MemberInfo> members, Func<string, string, string> spell) =>
+        FindNarrowing(
+            nodes,
+            members.Where(static one => one.Status != MemberStatus.Left || one.IsExpected)
+                .Select(static one => (one.Name, one.Tags)),
+            spell);
+
+    private static List<KeyValuePair<ByteString, ByteString>> Anchor(
+        IReadOnlyList<KeyValuePair<ByteString, ByteString>> filters)
+    {
+        List<KeyValuePair<ByteString, ByteString>> anchored = [];
+        foreach ((ByteString tag, ByteString expression) in filters)
+        {
+            // The value of a reserved tag is an option of the event.
+            ByteString whole = tag.Span is [0, ..] ? expression : ByteString.FromText(Anchor(expression.ToString()));
+            if (!anchored.Contains(new(tag, whole)))
+            {
+                anchored.Add(new(tag, whole));
+            }
+        }
+
+        return anchored;
+    }
+
+    // In "^(a)|(b)$", the outer parentheses are no pair.
+    private static bool IsGroupContent(string inner) =>
+        Re2Regex.TryCreate(ByteText.ToBytes(inner), anchored: false, out _, out _);
+
+    private sealed record Filter(ByteString Tag, string Expression, Re2Regex Whole, Func<string, string, string> Spell)
+    {
+        public string? NarrowingOf(ByteString member, string value, bool selectsAny)
+        {
+            if (Matches(value) || (selectsAny && !Array.Exists(value.Split(_itemSeparators), Matches)))
+            {
+                return null;
+            }
+
+            string tag = Tag.ToString();
+            string group = Expression.Contains('|', StringComparison.Ordinal) ? $"({Expression})" : Expression;
+            bool isItem = Array.Exists(value.Split(','), Matches) && !Expression.AsSpan().ContainsAny('^', '$');
+            string wider = isItem ? $"(.*,)?{group}(,.*)?" : $".*{group}.*";
+            return $"{Spell(tag, Expression)} must match the whole value, and leaves out {member} ({tag}={value}). "
+                + $"To select that too, write {Spell(tag, wider)}"
+                + (selectsAny ? $". To leave it out, write {Spell(tag, Anchor(Expression))}" : "");
+        }
+
+        private bool Matches(string value) => Whole.Matches(ByteText.ToBytes(value));
+    }
+}

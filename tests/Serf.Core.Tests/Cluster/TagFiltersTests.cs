@@ -1,0 +1,62 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Wire.Messages;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster;
+
+public sealed class TagFiltersTests
+{
+    private static readonly ByteString _role = ByteString.FromText("role");
+
+    [Theory]
+    [InlineData("web", "^web$")]
+    [InlineData("^web$", "^web$")]
+    [InlineData("web|db", "^(web|db)$")]
+    [InlineData("^(web|db)$", "^(web|db)$")]
+    [InlineData("^(web)|(db)$", "^(^(web)|(db)$)$")]
+    [InlineData(@"^web\$", @"^^web\$$")]
+    [InlineData("a)|(b", "a)|(b")]
+    public void Anchors_are_added_once_and_mend_no_expression(string given, string expected) =>
+        Assert.Equal(expected, TagFilters.Anchor(given));
+
+    [Theory]
+    [InlineData("web", "web/webmail", null)]
+    [InlineData("web", "db", null)]
+    [InlineData("web", "db/webmail", ".*web.*")]
+    [InlineData("web", "web/db,web", "(.*,)?web(,.*)?")]
+    [InlineData("web", "web/db web", ".*web.*")]
+    [InlineData("web|lb", "web/db,lb", "(.*,)?(web|lb)(,.*)?")]
+    [InlineData("(^|,)web(,|$)", "web/web,db", ".*((^|,)web(,|$)).*")]
+    [InlineData("^web$", "web/web,db", null)]
+    public void A_filter_for_a_part_of_a_value_gets_one_that_selects_it(string expression, string values, string? wider)
+    {
+        List<(ByteString Name, Tags Tags)> members =
+            [.. values.Split('/').Select(value => (ByteString.FromText(value), Tags.From(Role(value))))];
+
+        string? error = new TagFilters(Role(expression)).FindNarrowing([], members, static (_, text) => $"<{text}>");
+
+        Assert.Equal(wider is null, error is null);
+        if (wider is not null)
+        {
+            Assert.Contains($"To select that too, write <{wider}>", error, StringComparison.Ordinal);
+            Assert.True(EventTarget.Of([], new TagFilters(Role(wider)).Anchored).Selects(default, members[^1].Tags));
+        }
+    }
+
+    [Fact]
+    public void A_list_on_a_node_that_is_not_named_does_not_matter() => Assert.Null(
+        new TagFilters(Role("web")).FindNarrowing(
+            [ByteString.FromText("a")],
+            [(ByteString.FromText("a"), Tags.From(Role("web"))), (ByteString.FromText("b"), Tags.From(Role("web,db")))],
+            static (_, text) => text));
+
+    [Fact]
+    public void A_target_from_the_wire_or_the_store_still_matches_anywhere() =>
+        Assert.True(EventTarget.Of([], Role("web")).Selects(default, Tags.From(Role("webmail"))));
+
+    private static List<KeyValuePair<ByteString, ByteString>> Role(string value) => [new(_role, ByteString.FromText(value))];
+}
