@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cli.Commands;
 using Serf.Cli.Kept;
 using Serf.Cli.Parsing;
 
@@ -59,7 +60,7 @@ internal sealed record CommandOptions(
         return new(
             entry.Name,
             entry.Synopsis,
-            command is KeptClientCommand ? "DEPLOY" : ReadPositional(command.Help),
+            command is KeptClientCommand or KeptCommand ? "DEPLOY" : ReadPositional(command.Help),
             options.ConvertAll(option => (Precise(option), command.Flags.TakesNext(option.Name))));
     }
 
