@@ -118,7 +118,7 @@ public interface ISerfCluster : IAsyncDisposable, IDisposable
     /// up to 30 seconds for a lost agent.
     /// </summary>
     /// <returns>The ID of the job, once the agent has accepted it.</returns>
-    /// <exception cref="ArgumentException">The job has more than about 9,100 bytes.</exception>
+    /// <exception cref="ArgumentException">The payload has more than 1 MiB.</exception>
     /// <exception cref="ClusterException">
     /// <see cref="ClusterError.Unsupported"/>: jobs need a Serf.Native agent, and an event store in the cluster.
     /// <see cref="ClusterError.SignatureNeeded"/>: every node would refuse the job.
@@ -131,7 +131,7 @@ public interface ISerfCluster : IAsyncDisposable, IDisposable
     /// was lost with the agent, and you may repeat the call after any failure.
     /// </summary>
     /// <exception cref="ArgumentException">
-    /// The key is empty, the delay is negative or above 100 days, or the job has more than about 9,100 bytes.
+    /// The key is empty, the delay is negative or above 100 days, or the payload has more than 1 MiB.
     /// </exception>
     /// <exception cref="ClusterException">
     /// As without options. <see cref="ClusterError.Unsupported"/> also if the key cannot be used: it needs an agent of
