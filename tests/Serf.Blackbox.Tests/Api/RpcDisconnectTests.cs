@@ -82,7 +82,8 @@ public sealed class RpcDisconnectTests : BlackboxTest
     [Fact]
     public void Clients_that_never_read_cost_little_and_hold_up_nobody()
     {
-        Agent agent = Start("n1", $"-event-handler=user:last={Recorder("last")}");
+        // With a store, their events would wait on disk.
+        Agent agent = Start("n1", "-event-store=off", $"-event-handler=user:last={Recorder("last")}");
         EndPoint endPoint = new IPEndPoint(IPAddress.Parse(agent.Address), Agent.RpcPort);
         List<Socket> idle = [];
         for (int number = 0; number < 20; number++)

@@ -205,7 +205,7 @@ public sealed class RolloutTests : MixedTest
     {
         Agent good = Start("good", "-event-handler=user:deploy=true");
         string address = NextAddress();
-        Agent Life() => Keep(new Agent(Binaries.Ours, "bad", address, ["-event-handler=user:deploy=false", $"-join={good.Gossip}"])).Started();
+        Agent Life() => Keep(new Agent(Binaries.Ours, "bad", address, ["-event-store=off", "-event-handler=user:deploy=false", $"-join={good.Gossip}"])).Started();
         Agent bad = Life();
         good.AwaitStatuses("bad=alive good=alive", Patience);
         string id = good.Cli("event", "-wait", "-coalesce=false", "deploy").Output.Split('\n', ' ')[1];
@@ -501,7 +501,7 @@ public sealed class RolloutTests : MixedTest
     public void An_event_without_any_handler_fails_and_names_a_similar_one()
     {
         Agent web = Nodes("web1")[1];
-        Agent plain = Start("plain", $"-join={web.Gossip}");
+        Agent plain = Start("plain", "-event-store=off", $"-join={web.Gossip}");
         plain.AwaitStatuses("db=alive plain=alive web1=alive", Patience);
 
         CliResult result = plain.Cli("event", "-wait", "depoly");

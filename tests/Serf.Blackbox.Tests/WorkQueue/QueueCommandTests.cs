@@ -72,7 +72,7 @@ public sealed class QueueCommandTests : QueueTest
     public void The_last_node_with_a_store_warns_once_of_the_events_that_it_takes_along()
     {
         Agent store = Life("store", null);
-        AwaitWhole(store, Start("other", $"-join={store.Gossip}"));
+        AwaitWhole(store, Start("other", "-event-store=off", $"-join={store.Gossip}"));
         store.Run("event", "other");
         AwaitState(store, Submit(store, "a"), "waiting");
 
@@ -115,8 +115,8 @@ public sealed class QueueCommandTests : QueueTest
     [Fact]
     public void Jobs_that_no_member_could_store_are_reported_when_a_worker_joins()
     {
-        Agent sender = Start("sender");
-        AwaitWhole(sender, Start("other", $"-join={sender.Gossip}"));
+        Agent sender = Start("sender", "-event-store=off");
+        AwaitWhole(sender, Start("other", "-event-store=off", $"-join={sender.Gossip}"));
         Send(sender, "a", 3);
 
         Life("worker", sender, Handler);

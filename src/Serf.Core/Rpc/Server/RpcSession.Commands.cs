@@ -194,13 +194,7 @@ internal sealed partial class RpcSession
             string? warning = isWarned ? SendWarning.OnlyCopy : null;
             if (holdsCommands)
             {
-                _unansweredCount--;
-                _awaitsEvents &= _unansweredCount > 0;
-                Reply(error, sequence, warning);
-                if (!_isClosed)
-                {
-                    Process(_agent.Clock);
-                }
+                EndUnanswered(error, sequence);
             }
             else if (isLate)
             {
@@ -214,8 +208,40 @@ internal sealed partial class RpcSession
         });
         isLate = true;
         holdsCommands = _isReplyDue && _agent.KeepsReplyOrder && request is { IsChecked: false, IsChained: false };
-        _unansweredCount += holdsCommands ? 1 : 0;
         _isReplyDue = false;
+        if (holdsCommands)
+        {
+            _unansweredCount++;
+            _lastUnanswered = (sequence, request.Name);
+        }
+    }
+
+    private void EndUnanswered(string? error, ulong sequence)
+    {
+        _unansweredCount--;
+        _awaitsEvents &= _unansweredCount > 0;
+        if (!_isAnsweredEarly)
+        {
+            Reply(error, sequence);
+        }
+
+        _isAnsweredEarly = false;
+        if (!_isClosed)
+        {
+            Process(_agent.Clock);
+        }
+    }
+
+    // A stored event is delivered before its sender is told.
+    private void AnswerBefore(SerfEvent delivered)
+    {
+        if (_unansweredCount == 1 && _lastUnanswered is { } last
+            && delivered is UserEvent { IsOwn: true } own && own.Name == last.Name)
+        {
+            _lastUnanswered = null;
+            _isAnsweredEarly = true;
+            Reply("", last.Sequence);
+        }
     }
 
     private void Publish(EventRequest request)

@@ -49,6 +49,7 @@ internal sealed partial class RpcSession
         // An event in the middle of this client's own command shows that the agent has accepted the command.
         // The reply goes first, because careless clients assume that the next message is the reply.
         ReplyOnce("");
+        AnswerBefore(serfEvent);
 
         bool isCurrent = SendLate(now);
         if (serfEvent is MemberEvent changed && !(isCurrent && HasRoom()))

@@ -70,6 +70,10 @@ internal sealed partial class RpcSession : IClientSession
     private int _unansweredCount;
     private bool _awaitsEvents;
 
+    // The last of those events, until it has its reply.
+    private (ulong Sequence, ByteString Name)? _lastUnanswered;
+    private bool _isAnsweredEarly;
+
     // That command has no body, so no further input starts it.
     private bool _isCommandHeld;
 

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.Linq;
 using System.Text.RegularExpressions;
 using Serf.Blackbox.Harness;
@@ -37,7 +38,8 @@ public sealed class CrossConflictTests : CrossTest
                     "agent", "-node=alpha", $"-bind={address}:{Agent.GossipPort}",
                     $"-rpc-addr={address}:{Agent.RpcPort}",
                     "-profile=local", $"-join={corner.First.Gossip}",
-                ]);
+                ],
+                new Dictionary<string, string> { [StateHome.Variable] = corner.Folder });
                 int status = again.WaitForExit(Patience);
                 return Distinct(again.Output, again.Error, status);
             }, IsUnordered: true),

@@ -63,8 +63,6 @@ public sealed class CrossEndTests : CrossTest
         RunMatrix(corners, script, new DifferenceTable(
         [
             AllowedDifference.QueryLines,
-            new("monitor.*", Side.Agent, @"TIME \[INFO\] agent: Storing events in .*\n", string.Empty,
-                "the start names the default store"),
             new("monitor sees .*", Side.Agent, @"TIME \[DEBUG\] serf: messageQueryResponseType: alpha\n",
                 string.Empty,
                 "a name of the original's insides; the answer itself is in the query's records"),

@@ -147,7 +147,7 @@ public sealed class CrossStartupTests : CrossTest
             "agent", "-node=n1", $"-bind={address}:{Agent.GossipPort}",
             $"-rpc-addr={address}:{Agent.RpcPort}", .. flags,
         ];
-        using SerfProcess process = new(corner.AgentBinary, arguments);
+        using SerfProcess process = new(corner.AgentBinary, arguments, StateOf(corner));
         Eventually.True(
             "it ends or runs", Patience,
             () => process.HasExited || process.Output.Contains("Log data will now stream",

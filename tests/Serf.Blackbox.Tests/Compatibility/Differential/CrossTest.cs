@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using System.Linq;
+using System.Text.RegularExpressions;
 using System.Threading;
 using System.Threading.Tasks;
 using Serf.Blackbox.Harness;
@@ -120,11 +121,14 @@ public abstract class CrossTest : BlackboxTest
     {
         string shown = $"status {result.ExitCode}\n{corner.Masked(result.Output)}"
             + $"--- standard error\n{corner.Masked(result.ErrorWithoutCopy)}";
+
+        // Each start of our agent names its default store.
+        shown = Regex.Replace(shown, @"(?m)^.*\[INFO\] agent: Storing events in .*\n", string.Empty);
         return step.IsUnordered ? Masks.Sorted(shown) : shown;
     }
 
-    // The corners use the same names side by side.
-    private static Dictionary<string, string> StateOf(Corner corner) =>
+    /// <summary>The variables for an agent. The corners use the same names side by side.</summary>
+    protected static Dictionary<string, string> StateOf(Corner corner) =>
         new() { [StateHome.Variable] = Path.Combine(StateHome.Current, Path.GetFileName(corner.Folder)) };
 
     private void Start(Corner corner, string name, string address, Func<Corner, string[]>? flags)
