@@ -114,7 +114,7 @@ public sealed class OpenNameTests : InviteTest
         Succeed(web1.Init("-event-handler=one:queue,retries:10=cat"));
 
         Fail(web1.Init("-add-worker=one:queue=./work"), "goes to only one of these handlers");
-        Succeed(web1.Init("-event-handler=one:queue=./work"));
+        Succeed(web1.Init("-remove-handler=one:queue", "-add-handler=one:queue=./work"));
     }
 
     [Fact]

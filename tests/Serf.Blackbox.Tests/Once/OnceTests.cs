@@ -280,7 +280,8 @@ public sealed class OnceTests : BlackboxTest
         AssertError("start it with -event-store", Start("plain", "-event-store=off").Cli("once", "key", "--", "true"));
         AssertError("refused", agent.Cli("once", $"-rpc-addr={NextAddress()}:{Agent.RpcPort}", "key", "--", "true"));
         AssertError("not found", agent.Cli("once", "-of=1", "key", "--", PathOf("missing")));
-        AssertError("Expected KEY -- COMMAND", agent.Cli("once", "key", "-of=1", "--", "true"));
+        AssertError("-of=1 key -- true", agent.Cli("once", "key", "-of=1", "--", "true"));
+        AssertError("Expected KEY -- COMMAND", agent.Cli("once", "key", "true"));
         AssertError("whole number of seconds", agent.Cli("once", "-every=10ms", "key", "--", "true"));
         AssertError("time of day", agent.Cli("once", "-daily=24:00", "key", "--", "true"));
         AssertError("timeout", agent.Cli("once", "-timeout=0", "key", "--", "true"));

@@ -197,7 +197,7 @@ internal sealed class FakeAgent : IClientAgent, ILog
         Calls.Add("skip-handler " + command);
         int index = HandlerList.FindIndex(one => one.Command == command);
         ended(
-            index < 0 ? null : HandlerList[index].Waiting,
+            index < 0 || HandlerList[index].Queues is { Count: > 0 } ? null : HandlerList[index].Waiting,
             new(),
             index < 0 ? [] : [.. HandlerList[index].Queues ?? []]);
     }
