@@ -221,7 +221,8 @@ public sealed class CrossConsoleTests : CrossTest
         using SerfProcess process = new(
             corner.AgentBinary,
             ["agent", "-node=six", $"-bind=[::1]:{port}", $"-rpc-addr=[::1]:{port + 1}",
-                $"-advertise=[::1]:{port}"]);
+                $"-advertise=[::1]:{port}"],
+            StateOf(corner));
         process.WaitForOutput("agent: Received event: member-join");
         process.Send(Signal.Terminate);
         int status = process.WaitForExit(Patience);
