@@ -81,7 +81,7 @@ internal sealed class NodeContext
     public SnapshotLog? Snapshot { get; init; }
 
     /// <inheritdoc cref="Store.StoreOptions.IsDefault"/>
-    public bool HasDefaultStore { get; init; }
+    public bool HasDefaultStore { get; set; }
 
     public LifecycleState State { get; set; }
 

@@ -215,7 +215,7 @@ internal sealed class AgentLifecycle(
             if (notice.Kind is AgentNoticeKind.Interrupt or AgentNoticeKind.Terminate)
             {
                 agent.ReloadRequests.Close();
-                agent.Handlers.LeaveStored();
+                LeaveStored(agent, options);
                 FinishJobs(agent);
             }
 
@@ -244,6 +244,17 @@ internal sealed class AgentLifecycle(
                 default:
                     break;
             }
+        }
+    }
+
+    // In HashiCorp Serf, handlers go on while the node leaves. So they do for a user who has not asked for more.
+    private static void LeaveStored(SerfAgent agent, AgentOptions options)
+    {
+        bool isPlain = agent.HasStore && !agent.HasConfiguredStore && !options.TakesJobs
+            && !options.Config.Has(Settings.RunSigners);
+        if (!isPlain)
+        {
+            agent.Handlers.LeaveStored();
         }
     }
 
