@@ -85,7 +85,7 @@ public sealed class TrialTests : DeployCluster
         migration.Send(Signal.Interrupt);
         Assert.Equal(1, ResultOf(migration).ExitCode);
         AwaitMatch(web, 1, "v4 +stopped", "kept", "app");
-        CliResult history = AwaitMatch(web, 0, "deploy app v4, stopped", "history", "-name=app");
+        CliResult history = AwaitMatch(web, 0, "stopped: deploy app v4", "history", "-name=app");
         Assert.DoesNotContain("kept-attempt", history.Output, StringComparison.Ordinal);
     }
 

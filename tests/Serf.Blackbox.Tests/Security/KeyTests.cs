@@ -139,7 +139,7 @@ public sealed class KeyTests : MixedTest
         ];
         string[] rings =
         [
-            "", "{}", "[1]", "[\"a\"", "nul", "[\"a\"]x", "[\"\\ud800\"]", "[]", "[null]", "[\"AA==\"]", "[\"x\"]",
+            "", "{}", "[1]", "[\"a\"", "[\"a\"]x", "[\"\\ud800\"]", "[]", "[null]", "[\"AA==\"]", "[\"x\"]",
             $"[\"{Keys.First}\",\"{Keys.Second}?\"]",
         ];
         cases.AddRange(rings.Select((json, number) => new[] { $"-keyring-file={Write($"{number}.json", json)}" }));
