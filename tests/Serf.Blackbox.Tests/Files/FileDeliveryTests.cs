@@ -169,7 +169,7 @@ public sealed class FileDeliveryTests : FileCluster
     }
 
     [Fact]
-    public void Only_the_taker_of_a_job_fetches_and_a_waiting_job_keeps_its_file()
+    public void Only_the_taker_keeps_the_file_of_an_ended_job_and_a_waiting_job_keeps_its_file()
     {
         Agent ci = Node("ci", null, Setting("\"file_store_size\": \"2MiB\""));
         ci.Run("queue", "-create", "video");
@@ -184,7 +184,10 @@ public sealed class FileDeliveryTests : FileCluster
         AssertEnds(0, "ok", Deploy(ci, Archive("next.tar"), "video", "j2"));
 
         Assert.Equal(["j1 1 job.tar", "j2 1 next.tar"], Recorded("runs").Select(line => line[3..]));
-        Assert.Equal(["job.tar", "next.tar"], Stored("w1").Concat(Stored("w2")).Order());
         Assert.DoesNotContain("a.tar", Stored("ci"));
+        Eventually.True("the holders drop their copies", Patience, () => OnWorkers().Length == 2);
+        Assert.Equal(["job.tar", "next.tar"], OnWorkers());
+
+        string[] OnWorkers() => [.. Stored("w1").Concat(Stored("w2")).Order()];
     }
 }

@@ -35,8 +35,10 @@ internal sealed class DelayedJobs
     public long NextRunAt => ((long?[])[Next?.NextRunAt, Retries.Next?.NextRunAt]).Min() ?? 0;
 
     /// <summary>A run proves that the time of a job has come. A retry that somebody has asked for does not.</summary>
-    public static bool MayHave(Job job, JobState state) =>
-        state.HasBackoff || (job.HasDelay && state is { Phase: JobPhase.Waiting, RunCount: 0 });
+    public static bool AwaitsFirstRun(Job job, JobState state) =>
+        job.HasDelay && state is { Phase: JobPhase.Waiting, RunCount: 0 };
+
+    public static bool MayHave(Job job, JobState state) => state.HasBackoff || AwaitsFirstRun(job, state);
 
     public bool Contains(Job job) => (job.HasDelay || job.State.HasBackoff) && ById.Contains(job);
 

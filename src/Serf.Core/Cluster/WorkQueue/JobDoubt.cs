@@ -17,7 +17,7 @@ internal static class JobDoubt
     public static bool Exists(Job job, NodeContext node, Instant now)
     {
         // The clock may have jumped since it opened the job, or members may have come that outvote it.
-        if (DelayedJobs.MayHave(job, job.State) && (!IsClockConfirmed(node, now) || job.DueAt > node.WallTime))
+        if (DelayedJobs.AwaitsFirstRun(job, job.State) && (!IsClockConfirmed(node, now) || job.DueAt > node.WallTime))
         {
             return true;
         }

@@ -23,8 +23,10 @@ public sealed class RefusalByAllTests
     [InlineData(-23 * 60, "0 0 0", null)]
     [InlineData(0, "3000 0 0", null)]
     [InlineData(0, "-120 0", null)]
-    [InlineData(120, "120 0 0", null)]
-    public void A_signature_must_be_valid_by_some_clock(int signerMinutes, string nodeMinutes, string? expected)
+    [InlineData(120, "120 0 0", "2h0m0s ahead of")]
+    [InlineData(0, "0 120", null)]
+    public void A_signature_must_be_valid_by_some_clock_that_is_not_outvoted(
+        int signerMinutes, string nodeMinutes, string? expected)
     {
         int[] skews = Array.ConvertAll(nodeMinutes.Split(' '), int.Parse);
         ClusterWorld world = Protected(skews.Length, first: 0, "app.*");
