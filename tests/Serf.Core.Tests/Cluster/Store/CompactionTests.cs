@@ -65,10 +65,11 @@ public sealed class CompactionTests
         List<UserEvent> kept = [];
         for (int round = 0; round < 20; round++)
         {
-            Finish(1);
             kept.Add(Send("revoke", 10));
+            Finish(1);
         }
 
+        Assert.True(_folder.Files.ContainsKey(FirstFile));
         HistoryCursor place = default;
         List<HistoryEntry> entries = [];
         _store.ReadNext(ref place, since: 0, entries);
