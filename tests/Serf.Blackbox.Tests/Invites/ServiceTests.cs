@@ -149,6 +149,19 @@ public sealed class ServiceTests : InviteTest
         Assert.False(machine.Has(RootDropIn));
     }
 
+    [Theory]
+    [InlineData("SERF_ARGS=-retry-join a b", "-retry-join=b")]
+    [InlineData("SERF_AGENT_ENCRYPT=key", "did you mean SERF_AGENT_ENCRYPT_KEY")]
+    public void An_upgrade_finds_a_word_or_a_variable_that_the_agent_would_refuse(string line, string correction)
+    {
+        ServiceMachine machine = Bare();
+        machine.Run($"./serf init -service {Node("web1")}; mkdir /etc/default; echo '{line}' >/etc/default/serf");
+
+        Machine.Fail(machine.Try("newer/serf install"), correction, "Nothing was changed");
+
+        machine.Run($"cmp serf {Program}");
+    }
+
     [Fact]
     public void An_upgrade_checks_first_and_does_not_wait_for_the_restart_inside_a_command()
     {
