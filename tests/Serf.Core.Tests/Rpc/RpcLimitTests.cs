@@ -133,7 +133,8 @@ public sealed class RpcLimitTests
         Shake();
         Authenticate("secret", default);
         _output.TakeAll();
-        Send(command, 3, output => output.Record(new EventRequest(default, new byte[Limits.RpcRequestSizeMax], false)));
+        byte[] payload = new byte[Limits.JobPayloadSizeMax + (2 * Limits.UserEventSizeMax)];
+        Send(command, 3, output => output.Record(new EventRequest(default, payload, false)));
 
         Assert.Equal("{'Error':'Request too large or too deeply nested','Seq':3}" + body, _output.TakeAll());
         Assert.True(_output.IsClosed);

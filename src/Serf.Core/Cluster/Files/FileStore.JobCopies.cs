@@ -33,7 +33,11 @@ internal sealed partial class FileStore
         if (Find(id) is { Purpose: FilePurpose.Commands } set)
         {
             // A payload is of no further use, so it is the first to give way meanwhile.
-            set.UsedAt = set.IsPayload ? 0 : set.UsedAt;
+            if (set.IsPayload)
+            {
+                set.UsedAt = 0;
+            }
+
             Discard(set.Id, now);
         }
     }

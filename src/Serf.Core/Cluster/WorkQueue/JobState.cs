@@ -55,6 +55,9 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
     // refuses a further field, stores and passes on the pause. It takes it for a node, and waits for 255 seconds.
     private const byte BackoffMark = byte.MaxValue;
 
+    // Few states have one, and a full queue can have a state for each job.
+    private readonly BoxedRetry? _retry;
+
     public static JobState New { get; } = new(0, JobPhase.Waiting, 0, 0);
 
     internal static ByteString LeavingReason { get; } = ByteString.FromText("it has called serf leave");
@@ -86,7 +89,11 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
     public ByteString Reason { get; init; }
 
     /// <summary>The last requested retry; the default for none.</summary>
-    public RetryRequest Retry { get; init; }
+    public RetryRequest Retry
+    {
+        get => _retry?.Request ?? default;
+        init => _retry = value == default ? null : new BoxedRetry(value);
+    }
 
     /// <summary>The job waits because a run has failed or crashed.</summary>
     internal bool AwaitsRetry => Phase == JobPhase.Waiting && (FailureCount > 0 || CrashCount > 0);
@@ -201,4 +208,6 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
 
     /// <summary>The state of a failed job as the history knows it.</summary>
     internal JobCompletion FailureCompletion(EventId id) => new(id, JobOutcome.Failed, Node, At);
+
+    private sealed record BoxedRetry(RetryRequest Request);
 }

@@ -50,7 +50,8 @@ internal sealed class RetrySchedule(JobSet delayed)
             _scheduled.Enqueue(entry, now + TimeSpan.FromMilliseconds(rest));
         }
 
-        _added = _added.Count > 0 ? [] : _added;
+        _added.Clear();
+        _added.TrimExcess();
         if (_scheduled.Count > 2 * Count)
         {
             _scheduled = new(_scheduled.UnorderedItems.Where(item => IsCurrent(item.Element)));

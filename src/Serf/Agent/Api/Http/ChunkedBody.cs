@@ -36,7 +36,7 @@ internal sealed class ChunkedBody
 
     public bool IsWhole => _next == Part.Nothing;
 
-    /// <summary>Decodes what has arrived. The input then has the body so far, and after it the undecoded bytes.</summary>
+    /// <summary>Decodes what has arrived. The input then has the body so far, and then the undecoded rest.</summary>
     /// <param name="start">Where the body begins in the input.</param>
     /// <returns>Null unless the body is refused.</returns>
     public HttpError? Decode(ByteBuffer input, int start)

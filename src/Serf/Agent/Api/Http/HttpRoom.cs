@@ -28,7 +28,7 @@ internal sealed class HttpRoom(int connectionCount)
 
     public int ConnectionCount => connectionCount;
 
-    /// <summary>No more connections stay open for long. The rest is for health checks and other short requests.</summary>
+    /// <summary>No more connections stay open for long. The rest is for short requests, like health checks.</summary>
     public int LastingCountMax => connectionCount * 3 / 4;
 
     public HttpAllowance Bodies { get; } = new(BodyTotalSizeMax);
@@ -37,7 +37,7 @@ internal sealed class HttpRoom(int connectionCount)
 
     public bool HasTooManyWaits => Waits.QueuedCount > LastingCountMax - WaitCountMax - EventFeeds.FeedCountMax;
 
-    /// <summary>Connections get half of the process's descriptors. Their usual limit of 1,024 is raised for that.</summary>
+    /// <summary>Connections get half of the descriptors, whose usual limit of 1,024 is raised for that.</summary>
     public static HttpRoom OfThisProcess()
     {
         Libc.RaiseDescriptorLimit(2 * ConnectionCountMax);
