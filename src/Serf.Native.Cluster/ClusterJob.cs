@@ -55,25 +55,13 @@ public sealed class JobOptions
     public int? Retries { get; set; }
 
     /// <summary>
-    /// The pauses between the retries of a job. With them, failures never pause the handler itself. Null for pauses
-    /// from a second to a minute.
+    /// The pauses between the retries of a job, which double from the first to the longest: one second to 100 days.
+    /// With them, failures never pause the handler itself. Null for pauses from a second to a minute.
     /// </summary>
-    public JobBackoff? Backoff { get; set; }
+    public (TimeSpan First, TimeSpan Max)? Backoff { get; set; }
 
     /// <summary>After this time a run is canceled, and fails. Null for the agent's <c>handler_timeout</c>.</summary>
     public TimeSpan? Timeout { get; set; }
-}
-
-/// <summary>Pauses between the retries of a job, which double from the first to the longest.</summary>
-/// <param name="first">At least one second.</param>
-/// <param name="max">At most 100 days.</param>
-public sealed class JobBackoff(TimeSpan first, TimeSpan max)
-{
-    /// <summary>The pause before the first retry.</summary>
-    public TimeSpan First { get; } = first;
-
-    /// <summary>The longest pause.</summary>
-    public TimeSpan Max { get; } = max;
 }
 
 /// <summary>Options of a job that is sent.</summary>

@@ -12,7 +12,7 @@ namespace Serf.Native.Client;
 internal static class AgentErrors
 {
     // Room for the header of a request.
-    private const int BodySizeMax = Limits.RpcRequestSizeMax - 64;
+    private const int HeaderSizeMax = 64;
 
     /// <returns>The reply, if it is no error.</returns>
     public static RpcResponse Check(RpcResponse reply) => reply.Error switch
@@ -37,10 +37,11 @@ internal static class AgentErrors
         where TRequest : struct, IRecord
     {
         int size = FieldWriter.Write(request, MsgpackWriter.Measuring(modern: true)).Written;
-        if (size > BodySizeMax)
+        int sizeMax = RpcCommands.RequestSizeMaxOf(command) - HeaderSizeMax;
+        if (size > sizeMax)
         {
             throw new ArgumentException(
-                $"The '{command.Name}' request has {size} bytes, and the limit is {BodySizeMax} bytes.");
+                $"The '{command.Name}' request has {size} bytes, and the limit is {sizeMax} bytes.");
         }
     }
 

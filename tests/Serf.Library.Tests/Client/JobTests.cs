@@ -36,7 +36,7 @@ public sealed class JobTests : IAsyncDisposable
     public async Task A_backoff_delays_the_failed_job_and_not_its_handler()
     {
         (AgentProcess agent, ISerfCluster client) = await StartAsync("a");
-        JobOptions options = new() { Retries = 5, Backoff = new(TimeSpan.FromHours(2), TimeSpan.FromHours(6)) };
+        JobOptions options = new() { Retries = 5, Backoff = (TimeSpan.FromHours(2), TimeSpan.FromHours(6)) };
         await client.HandleJobsAsync("q", static (job, _) => job.Payload.IsEmpty ? default : throw new TimeoutException(), options);
         for (int number = 0; number < 20; number++)
         {
@@ -46,7 +46,7 @@ public sealed class JobTests : IAsyncDisposable
         Assert.Equal(JobStatus.Succeeded, (await ResultAsync(client, await client.SendJobAsync("q", ""))).Status);
 
         Assert.Matches(@"20 \(next in (2h0m|1h59m)\)", await agent.SucceedAsync("queue"));
-        options.Backoff = new(TimeSpan.FromHours(6), TimeSpan.FromHours(2));
+        options.Backoff = (TimeSpan.FromHours(6), TimeSpan.FromHours(2));
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(async () => await client.HandleJobsAsync("r", _held.HandleAsync, options));
     }
 

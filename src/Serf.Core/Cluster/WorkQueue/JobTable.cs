@@ -141,7 +141,8 @@ internal sealed partial class JobTable(long room)
     /// <param name="limit">The <see cref="Room"/> of the node that has to store it.</param>
     public bool HasRoomFor(JobQueue queue, long limit, bool isDelayed)
     {
-        if (JobSize < limit)
+        long size = JobSize + ((long)BackoffCount * Job.PauseOverhead);
+        if (size < limit)
         {
             return true;
         }
@@ -157,11 +158,11 @@ internal sealed partial class JobTable(long room)
         long ownSize = isDelayed ? queue.Size : queue.Size - queue.Delayed.Size;
         if (ownSize < limit / 16)
         {
-            return JobSize < limit * 3 / 2;
+            return size < limit * 3 / 2;
         }
 
         // And delayed jobs leave some to a backlog.
-        return !isDelayed && JobSize - Math.Min(delayedSize, limit / 4) < limit;
+        return !isDelayed && size - Math.Min(delayedSize, limit / 4) < limit;
     }
 
     /// <returns>False if the table is full. Other nodes may have a larger one.</returns>

@@ -112,4 +112,11 @@ internal static class RpcCommands
     public static readonly RpcCommand<FinishJobRequest> FinishJob = new("finish-job");
     public static readonly RpcCommand Drain = new("drain", RpcResponseForm.Body);
     public static readonly RpcCommand Resume = new("resume", RpcResponseForm.Body);
+
+    /// <summary>The bytes of header and body. The largest payload of a job leaves room for name and target.</summary>
+    /// <param name="command">Null if it is unknown.</param>
+    public static int RequestSizeMaxOf(RpcCommand? command) =>
+        command == Event || command == Publish || command == PublishTo
+            ? Limits.JobPayloadSizeMax + (2 * Limits.UserEventSizeMax)
+            : Limits.RpcRequestSizeMax;
 }

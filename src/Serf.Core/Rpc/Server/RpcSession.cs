@@ -200,15 +200,8 @@ internal sealed partial class RpcSession : IClientSession
 
     private bool TryTakeObject(out ReadOnlySpan<byte> value)
     {
-        int limit = IsGreeted ? Limits.RpcRequestSizeMax : EarlyRequestSizeMax;
-
-        // The largest payload of a job must leave room for its name and target.
         RpcCommand? command = IsGreeted && _requestSize > 0 ? _command.Command : null;
-        if (command == RpcCommands.Event || command == RpcCommands.Publish || command == RpcCommands.PublishTo)
-        {
-            limit += 2 * Limits.UserEventSizeMax;
-        }
-
+        int limit = IsGreeted ? RpcCommands.RequestSizeMaxOf(command) : EarlyRequestSizeMax;
         ReadStatus status = _input.Take(limit - _requestSize, out value);
         _requestSize += value.Length;
         if (status is not (ReadStatus.Ok or ReadStatus.NeedMore))

@@ -78,6 +78,18 @@ public sealed class JobMemoryTests
     }
 
     [Fact]
+    public void Jobs_in_long_pauses_take_no_more_than_senders_count()
+    {
+        while (_table.HasRoomFor(_queue, _table.Room, isDelayed: false))
+        {
+            Job job = Add(_name, size: 60);
+            _table.SetState(job, JobMix.FailureAt(_time, JobPhase.Waiting) with { BackoffSeconds = 3600 });
+        }
+
+        Assert.InRange(HeapSize.Of(_table), _table.Room / 2, _table.Room * 3 / 2);
+    }
+
+    [Fact]
     public void Jobs_that_end_in_order_are_not_moved()
     {
         List<Job> jobs = [.. Enumerable.Range(0, Count).Select(_ => Add(_name, size: 60))];
