@@ -113,7 +113,7 @@ public sealed class JobWaiterTests : IDisposable
 
         Assert.Equal(
             (1, "Event 'compress': 1 confirmed, 1 too long\n1 of 1 jobs succeeded\n"),
-            Send($"1\n{new string('2', 10_000)}\n").Result);
+            Send($"1\n{new string('2', 1_100_000)}\n").Result);
     }
 
     [Fact]

@@ -52,7 +52,7 @@ public sealed class LineSenderTests : IDisposable
     public void Long_lines_are_named_and_the_others_are_sent()
     {
         Judge(static line => line.Length > 9 ? "user event exceeds configured limit of 9 bytes before encoding" : null);
-        CliRun run = Send($"a\n0123456789\n{new string('x', 200_000)}\nb\n{new string('x', 70_000)}");
+        CliRun run = Send($"a\n0123456789\n{new string('x', 2_500_000)}\nb\n{new string('x', 70_000)}");
         Assert.Equal((1, "Event 'job': 2 confirmed, 3 too long\n"), run.Result);
         Assert.Equal(["a", "b"], _accepted);
         Assert.All([2, 3, 5], number => Assert.Contains($"line {number} is too", run.Error, StringComparison.Ordinal));
