@@ -41,7 +41,7 @@ public sealed class NativeAgentFaultTests() : AgentFaultTests(AgentProcess.Ours)
 
         await writer.PublishAsync("e", "yes");
         Assert.Equal("yes", (await Fixture.RunAsync(events.FirstAsync())).Text);
-        await AssertFailsAsync(ClusterError.Unsupported, writer.TryClaimAsync("k", 1, TimeSpan.FromHours(1)).AsTask());
+        Assert.True(await writer.TryClaimAsync("k", 1, TimeSpan.FromHours(1)));
     }
 
     // The join skips the events that the other agent has had. No later event reveals the gap.
@@ -104,6 +104,9 @@ public sealed class PeerAgentFaultTests() : AgentFaultTests(AgentProcess.Peer);
 /// <summary>A client whose agent dies, hangs or refuses it.</summary>
 public abstract class AgentFaultTests(string program) : IAsyncDisposable
 {
+    // With a store, a subscription would resume without a gap.
+    private readonly string[] _withoutStore = program == AgentProcess.Peer ? [] : ["-event-store=off"];
+
     internal AgentFixture Fixture { get; } = new(program);
 
     public ValueTask DisposeAsync()
@@ -115,7 +118,7 @@ public abstract class AgentFaultTests(string program) : IAsyncDisposable
     [Fact]
     public async Task After_a_restart_of_the_agent_subscriptions_get_a_gap_and_all_goes_on()
     {
-        (AgentProcess agent, ISerfCluster client) = await ConnectAsync();
+        (AgentProcess agent, ISerfCluster client) = await ConnectAsync(flags: _withoutStore);
         IEventSubscription early = await client.SubscribeAsync();
         TaskCompletionSource asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
         await client.AnswerAsync("q", async (query, cancel) =>
@@ -132,7 +135,7 @@ public abstract class AgentFaultTests(string program) : IAsyncDisposable
         await AssertFailsAsync(ClusterError.AgentUnreachable, client.PublishAsync("e", "lost").AsTask());
         IEventSubscription late = await client.SubscribeAsync("e");
 
-        await agent.StartAsync("-tag=new=yes");
+        await agent.StartAsync([.. _withoutStore, "-tag=new=yes"]);
         await Fixture.UntilAsync(() => client.State == ClusterState.Joined, "the new connection");
         Assert.Equal("yes", client.Members["a"].Tags["new"]);
         await client.PublishAsync("e", "after");
@@ -149,7 +152,7 @@ public abstract class AgentFaultTests(string program) : IAsyncDisposable
     [Fact]
     public async Task A_frozen_agent_is_noticed_and_calls_can_be_canceled_meanwhile()
     {
-        (AgentProcess agent, ISerfCluster client) = await ConnectAsync(TimeSpan.FromSeconds(3));
+        (AgentProcess agent, ISerfCluster client) = await ConnectAsync(TimeSpan.FromSeconds(3), _withoutStore);
         IEventSubscription events = await client.SubscribeAsync();
         agent.Signal("STOP");
         await Fixture.UntilAsync(() => agent.IsStopped, "the stop");
@@ -210,10 +213,10 @@ public abstract class AgentFaultTests(string program) : IAsyncDisposable
     internal async Task AssertFailsAsync(ClusterError error, Task call) =>
         Assert.Equal(error, (await Assert.ThrowsAsync<ClusterException>(() => Fixture.RunAsync(call))).Error);
 
-    internal async Task<(AgentProcess Agent, ISerfCluster Client)> ConnectAsync(TimeSpan? timeout = null)
+    internal async Task<(AgentProcess Agent, ISerfCluster Client)> ConnectAsync(TimeSpan? timeout = null, string[]? flags = null)
     {
         AgentProcess agent = Fixture.NewAgent("a");
-        await agent.StartAsync("-log-level=warn");
+        await agent.StartAsync(["-log-level=warn", .. flags ?? []]);
         SerfClientOptions options = new() { Address = agent.RpcAddress, Timeout = timeout ?? TimeSpan.FromMinutes(1) };
         return (agent, await Fixture.ConnectAsync(options));
     }
