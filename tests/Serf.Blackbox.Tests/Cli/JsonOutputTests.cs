@@ -19,7 +19,7 @@ public sealed class JsonOutputTests : DeployCluster
     private static readonly string[] _lines =
     [
         "members", "members -detailed -role=web", "wait", "info", "top", "reachability", "rtt web", "version", "version -v",
-        "handlers", "handlers -skip=true", "keys -list", "keys -rotate", "invite", "invite -list",
+        "handlers", "handlers -skip=true", "keys -list", "keys -rotate", "invite", "invite -list", "dashboard",
         "event hello", "event -wait hello", "event -follow hello", "event -batch=1 hello",
         "event -dry-run hello", "event -keep hello v1", "query load", "query -batch=1 load",
         "run -n -- echo hi", "run -n -batch=1 -check=true -- echo hi", "run -n -dry-run -- true",
@@ -51,7 +51,8 @@ public sealed class JsonOutputTests : DeployCluster
     [Fact]
     public void Each_mode_prints_nothing_but_json()
     {
-        Machine web = Server("web", Web, "-event-handler=user:hello=true", "-event-handler=query:load=echo 1");
+        Machine web = Server(
+            "web", Web, "-event-handler=user:hello=true", "-event-handler=query:load=echo 1", HttpPort.Flag(NextAddress()));
 
         foreach (string line in _lines)
         {
