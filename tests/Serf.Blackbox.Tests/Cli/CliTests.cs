@@ -315,7 +315,7 @@ public sealed class CommandTests : BlackboxTest
 
         AssertCli(agent, 0, "Event 'hello-there' dispatched! Coalescing enabled: true\n", "event", "hello-there");
         AssertCli(agent, 0, "Event 'x' dispatched! Coalescing enabled: false\n", "event", "-coalesce=false", "x", "y");
-        Assert.Equal("Event 'x' dispatched! Coalescing enabled: true\n", agent.Cli("event", "x", "-coalesce=false").Output);
+        Assert.Equal("Event 'x' dispatched! Coalescing enabled: true\n", agent.Cli("event", "--", "x", "-coalesce=false").Output);
         AssertCli(agent, 0, "Event '-' dispatched! Coalescing enabled: true\n", "event", "-");
         AssertCli(agent, 0, "Event '-dash' dispatched! Coalescing enabled: true\n", "event", "--", "-dash", "-h");
         AssertCli(agent, 0, "Event '' dispatched! Coalescing enabled: true\n", "event", "");

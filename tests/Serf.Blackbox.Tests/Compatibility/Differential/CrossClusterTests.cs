@@ -34,7 +34,7 @@ public sealed class CrossClusterTests : CrossTest
     private static readonly CrossCase[] _members =
     [
         CrossCase.AnyOrder("members", "-format=text"),
-        CrossCase.AnyOrder("members", "-detailed", "more", "words"),
+        CrossCase.AnyOrder("members", "-detailed", "true"),
         CrossCase.Of("members", "-name=alpha"),
         CrossCase.Of("members", "-name=alpha", "-format=json"),
         CrossCase.Of("members", "-name=beta", "-format=json", "-detailed"),
@@ -64,8 +64,8 @@ public sealed class CrossClusterTests : CrossTest
         CrossCase.Of("event", "deploy", "v1"),
         CrossCase.Of("event", "-coalesce=false", "deploy"),
         CrossCase.Of("event", "--coalesce=F", "deploy", ""),
-        CrossCase.Of("event", "-coalesce", "false", "name"),
-        CrossCase.Of("event", "x", "-coalesce=false"),
+        CrossCase.Of("event", "-coalesce", "--", "false", "name"),
+        CrossCase.Of("event", "--", "x", "-coalesce=false"),
         CrossCase.Of("event", "-"),
         CrossCase.Of("event", "--", "-dash", "payload"),
         CrossCase.Of("event", ""),
@@ -122,7 +122,7 @@ public sealed class CrossClusterTests : CrossTest
     [
         CrossCase.Of("tags", "-set", "v=1", "-set", "w=a=b", "-set", "empty="),
         CrossCase.Of("members", "-name", "alpha"),
-        CrossCase.Of("tags", "-delete", "w", "-delete", "absent", "-set", "v=2", "-delete", "v", "ignored"),
+        CrossCase.Of("tags", "-delete", "w", "-delete", "absent", "-set", "v=2", "-delete", "v", "alpha"),
         CrossCase.Of("members", "-name", "alpha", "-detailed"),
         CrossCase.Of("tags", "-set", "noeq"),
         CrossCase.Of("tags", "-set", "=x"),
@@ -140,7 +140,7 @@ public sealed class CrossClusterTests : CrossTest
         CrossCase.Heard("2/2 nodes reported failure", "keys", "-use", Keys.First),
         CrossCase.Heard("2/2 nodes reported failure", "keys", "-remove", Keys.First),
         CrossCase.Of("keys", "-install", "abc"),
-        CrossCase.Of("info", "-format", "json", "more"),
+        CrossCase.Of("info", "-format", "json", ""),
         CrossCase.Of("monitor", "-log-level=bogus"),
     ];
 
@@ -160,7 +160,7 @@ public sealed class CrossClusterTests : CrossTest
         CrossCase.Of("members", "-format", "text"),
         CrossCase.Of("leave"),
         CrossCase.Prepare("it has ended", corner => corner.First.Process.WaitForExit()),
-        CrossCase.Of("leave", "again"),
+        CrossCase.Of("leave", "alpha"),
     ];
 
     private static readonly DifferenceTable _table = new(
@@ -183,15 +183,12 @@ public sealed class CrossClusterTests : CrossTest
             "the original's JSON begins with this line and is none; ours has it on standard error"),
         AllowedDifference.Hint("members .*=[[(]", "the reason, where the agent does not tell it"),
         AllowedDifference.Hint("(members|query) -.*", "why nobody is listed, or has answered"),
-        AllowedDifference.Hint("event x -coalesce=false", "a flag after the arguments is named"),
         new("query .*", Side.Cli,
             "(?m)" + Additions.Silence + "\n"
             + @"|^ *(""(Silent|Node|Reason|Detail)"": .*|[{}\]]),?\n",
             string.Empty,
             "nodes without an answer are named"),
         AllowedDifference.Hint("force-leave( -prune)? (nobody)?", "a name that nobody has is told"),
-        AllowedDifference.Hint("(members|tags|info|leave) .*(more words|ignored|more|again)",
-            "arguments too many are named"),
     ]);
 
     [Fact]

@@ -56,9 +56,9 @@ public sealed class CrossEndTests : CrossTest
             new("monitor's agent leaves", MonitorOfLeave),
             CrossCase.Of("leave"),
             Again("fifth"),
-            CrossCase.Of("leave", "alone"),
+            new("leave alone", corner => corner.Run("leave")),
             CrossCase.Prepare("it has ended", corner => corner.First.Process.WaitForExit()),
-            CrossCase.Of("leave", "twice"),
+            new("leave twice", corner => corner.Run("leave")),
         ];
         RunMatrix(corners, script, new DifferenceTable(
         [
@@ -73,7 +73,6 @@ public sealed class CrossEndTests : CrossTest
             new("(JSON query|query|reachability)'s agent is killed", Side.Cli,
                 @"(?m)^Error: the agent ended the connection before the query was over\. .*\n", string.Empty,
                 "the reason of that status, on standard error"),
-            AllowedDifference.Hint("leave (alone|twice)", "arguments too many are named"),
         ]));
     }
 

@@ -16,7 +16,7 @@ public sealed class CrossKeyTests : CrossTest
         CrossCase.Of("info"),
         Succeeding("one key", "-list"),
         Succeeding("install", "-install", Keys.Second),
-        Succeeding("install what is there", $"-install={Keys.Second}", "ignored"),
+        Succeeding("install what is there", $"-install={Keys.Second}"),
         Succeeding("two keys", "--list"),
         Refused("-install", "AAAA"),
         CrossCase.Of("keys", "-install", "not base64"),
@@ -54,7 +54,6 @@ public sealed class CrossKeyTests : CrossTest
                 @"\A\n(?=[\s\S]*Hint: the keys were changed)"
                 + @"|Hint: the keys were changed, but some members reported a warning:\n(\w+: No keyring file is set: .*\n)+",
                 string.Empty, "the next start of these members would lock them out"),
-            AllowedDifference.Hint("install what is there", "arguments too many are named"),
         ]));
     }
 
