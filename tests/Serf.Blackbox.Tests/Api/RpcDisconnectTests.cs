@@ -48,7 +48,9 @@ public sealed class RpcDisconnectTests : BlackboxTest
             ? new UnixDomainSocketEndPoint(path)
             : new IPEndPoint(IPAddress.Parse(agent.Address), Agent.RpcPort);
         Wave(endPoint, random, RoundCount / 8);
-        int fileCount = Settled(agent);
+
+        // The store may open one more of its files meanwhile.
+        int fileCount = Settled(agent) + 1;
         long size = agent.Process.ResidentSize;
 
         Wave(endPoint, random, RoundCount);

@@ -117,13 +117,14 @@ public sealed class LeaveTests : BlackboxTest
     [InlineData(Signal.Terminate, 1)]
     public void Events_that_wait_for_a_handler_are_given_to_it_before_the_end(Signal signal, int expected)
     {
+        // A store would keep them for the next start.
         int attempt = 0;
 
         // After the node has stopped, handlers have two more seconds.
         Eventually.InTime(TimeSpan.FromSeconds(2), watch =>
         {
             string file = $"handled-{++attempt}";
-            Agent agent = Start("n1", $"-event-handler=user=sleep 0.6; {Recorder(file)}");
+            Agent agent = Start("n1", "-event-store=off", $"-event-handler=user=sleep 0.6; {Recorder(file)}");
             agent.Process.WaitForOutput("Received event: member-join");
             for (int number = 1; number <= 3; number++)
             {
@@ -180,7 +181,7 @@ public sealed class LeaveTests : BlackboxTest
     public void Events_that_no_handler_saw_before_the_end_are_counted()
     {
         Agent agent = Start(
-            "n1", $"-event-handler=user=echo >> {PathOf("begun")}; while [ -d {Folder} ]; do sleep 0.1; done");
+            "n1", "-event-store=off", $"-event-handler=user=echo >> {PathOf("begun")}; while [ -d {Folder} ]; do sleep 0.1; done");
         for (int number = 1; number <= 3; number++)
         {
             agent.Run("event", "-coalesce=false", $"e{number}");

@@ -481,7 +481,7 @@ public sealed class JobTests : IAsyncDisposable
         await using TestHost host = await StartHostAsync("Agent=" + agent.RpcAddress);
 
         agent.Kill();
-        await agent.StartAsync();
+        await agent.StartAsync("-event-store=off");
         await TestHost.UntilAsync(
             async () => (await host.Get<HealthCheckService>().CheckHealthAsync()).Entries["serf"]
                 is { Status: HealthStatus.Unhealthy, Description: { } text }

@@ -21,7 +21,7 @@ public sealed class AcceptedEventTests
         AgentProcess server = agents.NewAgent("server");
         await server.StartAsync($"-event-store={server.Folder}/store");
         AgentProcess sidecar = agents.NewAgent("sidecar");
-        await sidecar.StartAsync($"-join={server.GossipAddress}");
+        await sidecar.StartAsync("-event-store=off", $"-join={server.GossipAddress}");
         ConcurrentQueue<string> log = [];
         ISerfCluster client =
             await agents.ConnectAsync(new SerfClientOptions { Address = sidecar.RpcAddress }.LogTo(log.Enqueue));
