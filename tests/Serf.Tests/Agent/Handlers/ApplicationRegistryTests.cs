@@ -88,16 +88,16 @@ public sealed class ApplicationRegistryTests : StoredHandlerFixture
     [Trait("Category", "Long")]
     public void At_the_limit_only_a_handler_that_is_given_up_makes_room()
     {
-        _registry.Remove(Connect("Old"));
+        _registry.Remove(Connect("Old/Items"));
         for (int number = 1; number < ApplicationRegistry.CountMax; number++)
         {
-            Connect($"A{number}");
+            Connect($"A{number}/Items");
         }
 
-        Assert.Contains("128", Add(new Client(), "New"), StringComparison.Ordinal);
+        Assert.Contains("128", Add(new Client(), "New/Items"), StringComparison.Ordinal);
 
-        _registry.OnSkipped("app Old");
-        Connect("New");
+        _registry.OnSkipped("app Old/Items");
+        Connect("New/Items");
 
         Assert.Equal(ApplicationRegistry.CountMax, Runner.Ask().Count);
         Assert.Equal(2 * ApplicationRegistry.CountMax, Files().Length);
