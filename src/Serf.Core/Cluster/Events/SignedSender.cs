@@ -18,7 +18,7 @@ internal sealed class SignedSender(
     : NodePart(node)
 {
     // Members answer much sooner, unless they are cut off. The event is sent then, and reaches them later.
-    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(10);
 
     private readonly Queue<(EventOrder Order, Action<EventReceipt, EventRejection?> OnCompleted)> _postponed = new();
@@ -30,7 +30,7 @@ internal sealed class SignedSender(
     /// <inheritdoc cref="SerfNode.Send"/>
     public void Send(in EventOrder order, Action<EventReceipt, EventRejection?> onCompleted, Instant now)
     {
-        if (_postponed.Count == 0 && !IsSigned(order))
+        if (_postponed.Count == 0 && SignatureOf(order) is null)
         {
             send(order, onCompleted, now);
             return;
@@ -76,10 +76,10 @@ internal sealed class SignedSender(
         }
     }
 
-    private static bool IsSigned(in EventOrder order)
+    private static Signature? SignatureOf(in EventOrder order)
     {
         _ = Signature.TakeFrom(order.WireName, out Signature? signature);
-        return signature is not null;
+        return signature;
     }
 
     private bool AwaitsClocks(Instant now)
@@ -91,6 +91,9 @@ internal sealed class SignedSender(
         }
 
         _unknownSince = Instant.Min(_unknownSince, now);
-        return now < _unknownSince + _timeout;
+
+        // A short signature must not expire in this wait.
+        TimeSpan share = (SignatureOf(_postponed.Peek().Order)?.Limit ?? TimeSpan.Zero) / 4;
+        return now < _unknownSince + (share < _timeout ? share : _timeout);
     }
 }
