@@ -8,7 +8,6 @@ using Serf.Cluster.Members;
 using Serf.Coordinates;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Tests.Cli;

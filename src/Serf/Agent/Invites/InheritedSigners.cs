@@ -4,7 +4,6 @@ using System.Linq;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Wire.Codec;
 using Entries = System.Collections.Generic.SortedDictionary<string, System.Collections.Generic.List<string>>;
 
 namespace Serf.Agent.Invites;

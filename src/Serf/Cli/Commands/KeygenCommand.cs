@@ -1,7 +1,6 @@
 using System;
 using System.Text;
 using Serf.Agent.Configuration;
-using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cli.Signing;
 using Serf.Linux.Interop;

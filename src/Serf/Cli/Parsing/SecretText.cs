@@ -1,4 +1,3 @@
-using System;
 using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
