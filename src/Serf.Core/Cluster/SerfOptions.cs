@@ -118,6 +118,9 @@ internal sealed record SerfOptions
     /// <summary>The names of the <c>one:</c> handlers that do not run because of <see cref="StoreError"/>.</summary>
     public IReadOnlyList<ByteString> UnservedQueues { get; init; } = [];
 
+    /// <summary>A hash of the addresses that the node is configured to join.</summary>
+    public ulong JoinHash { get; init; }
+
     /// <summary>How many addresses the node is configured to join.</summary>
     public int JoinAddressCount { get; init; }
 

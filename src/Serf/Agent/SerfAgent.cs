@@ -92,7 +92,7 @@ internal sealed class SerfAgent
         Keyring? keyring = Validate(options, serfOptions, keys);
         ClusterFile.ThrowIfForeign(ClusterFile.PathOf(options.Config), options.Get(Settings.KeyringFile));
         _snapshot = AgentSnapshot.Open(options, log, metrics);
-        _store = AgentStore.Open(options, log, log.Console.Output, out string? storeError);
+        _store = AgentStore.Open(options, network.Bind.Port, log, log.Console.Output, out string? storeError);
         if (storeError is not null)
         {
             serfOptions = serfOptions with { StoreError = storeError, UnservedQueues = options.QueueNames };

@@ -107,6 +107,41 @@ public sealed class DefaultStoreTests : BlackboxTest
         Assert.EndsWith("|real", Assert.Single(Recorded("jobs")), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(true, "trial real")]
+    [InlineData(false, "real")]
+    public void Events_from_a_time_alone_go_only_to_the_cluster_that_was_looked_for(bool isSameAddress, string expected)
+    {
+        string address = NextAddress();
+        Agent lone = Start("b", $"-retry-join={(isSameAddress ? address : NextAddress())}:{Agent.GossipPort}");
+        lone.Run("event", "-coalesce=false", "item", "trial");
+        Stop(lone);
+        Agent server = Keep(new Agent(Binaries.Ours, "a", address, ["-event-handler=user=" + Recorder("runs")])).Started();
+
+        Restart(lone, "-join=" + server.Gossip).Run("event", "-coalesce=false", "item", "real");
+
+        AwaitRecorded("runs", expected.Split(' ').Length);
+        Assert.Equal(expected, string.Join(' ', PayloadsOf("item")));
+    }
+
+    [Theory]
+    [InlineData(Agent.GossipPort, "hang waiting next")]
+    [InlineData(Agent.GossipPort + 1, "hang next")]
+    public void After_a_restart_a_hung_script_blocks_nothing_and_another_port_drops_the_waiting_events(int port, string expected)
+    {
+        string handler = $"-event-handler=user={Recorder("runs")}; while [ $SERF_USER_LTIME = 1 ] && [ -d {Folder} ]; do sleep 0.1; done";
+        Agent agent = Start("a", handler);
+        agent.Run("event", "-coalesce=false", "item", "hang");
+        agent.Run("event", "-coalesce=false", "item", "waiting");
+        AwaitRecorded("runs", 1);
+        Stop(agent);
+
+        Restart(agent, handler, $"-bind={agent.Address}:{port}").Run("event", "-coalesce=false", "item", "next");
+
+        AwaitRecorded("runs", expected.Split(' ').Length);
+        Assert.Equal(expected, string.Join(' ', PayloadsOf("item")));
+    }
+
     [Fact]
     public void A_job_of_a_lone_agent_outlasts_its_restart_until_a_worker_joins()
     {

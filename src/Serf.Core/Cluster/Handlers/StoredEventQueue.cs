@@ -205,7 +205,12 @@ internal sealed class StoredEventQueue : HandlerSource
         Cursor = _resumed.Count > 0 ? _resumed.Min : Progress.Next;
         _openedAt = Host.Now;
         Progress.RecordStart();
-        Orphan = Host.FindOrphan(Progress.Process, Progress.ProcessStart, isWorker);
+
+        // In HashiCorp Serf, a restart of the agent is the cure for a script that hangs.
+        if (isWorker || !IsOfDefaultStore)
+        {
+            Orphan = Host.FindOrphan(Progress.Process, Progress.ProcessStart, isWorker);
+        }
     }
 
     /// <summary>

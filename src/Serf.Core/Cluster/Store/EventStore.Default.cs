@@ -14,8 +14,11 @@ internal sealed partial class EventStore
     /// <inheritdoc cref="StoreHeader.IsStale"/>
     internal bool IsStale => _head.IsStale;
 
-    /// <inheritdoc cref="StoreHeader.IsJoining"/>
-    internal bool IsJoining => _head.IsJoining;
+    /// <inheritdoc cref="StoreHeader.IsDisplaced"/>
+    internal bool IsDisplaced => _head.IsDisplaced;
+
+    /// <inheritdoc cref="StoreHeader.Joining"/>
+    internal ulong Joining => _head.Joining;
 
     /// <inheritdoc cref="StoreHeader.Peers"/>
     internal IReadOnlyList<uint> Peers => _head.Peers;
@@ -41,9 +44,9 @@ internal sealed partial class EventStore
     /// <summary>Writes what a default store has only in memory, and so finds out whether its disk works.</summary>
     public void SavePostponed() => Fallback?.Save();
 
-    internal void SetJoining(bool isJoining)
+    internal void SetJoining(ulong hash)
     {
-        _head.IsJoining = isJoining;
+        _head.Joining = hash;
         _ = WriteHead();
     }
 

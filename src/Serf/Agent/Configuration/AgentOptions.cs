@@ -237,6 +237,7 @@ internal sealed record AgentOptions
         DisableCoordinates = Get(Settings.DisableCoordinates),
         ReplaysOnJoin = Config.Get(Settings.ReplayOnJoin),
         ExpectsPeers = Config.Has(Settings.StartJoin) || Config.Has(Settings.RetryJoin),
+        JoinHash = HashOf([.. StartJoin, .. RetryJoin]),
         JoinAddressCount =
             new HashSet<string>([.. Get(Settings.StartJoin), .. Get(Settings.RetryJoin)]).Count,
         HasSeeds = Config.Has(Settings.StartJoin) || Config.Has(Settings.RetryJoin),
@@ -271,6 +272,9 @@ internal sealed record AgentOptions
             },
         };
     }
+
+    private static ulong HashOf(List<string> addresses) => EventId.Of(
+        0, ByteString.FromText(string.Join(' ', addresses.Distinct().Order(StringComparer.Ordinal))).Span, []).Hash;
 
     private static IReadOnlyList<HandlerRule> ParseHandler(
         string specification, AgentConfig config, bool isWorker = false)

@@ -67,6 +67,21 @@ internal sealed class CheckpointDirectory(string directory, ulong end, ILog log)
         }
     }
 
+    /// <summary>Makes every handler a new one. Before any is opened.</summary>
+    public void RemoveAll()
+    {
+        List<string> names = [];
+        _ = Libc.ListDirectory(directory, names);
+        foreach (string name in names)
+        {
+            if (name[..(name.IndexOf('-', StringComparison.Ordinal) + 1)] is Prefix or CopyPrefix or RemovedPrefix
+                or IdlePrefix)
+            {
+                Libc.RemoveFile(Path.Join(directory, name));
+            }
+        }
+    }
+
     public List<SavedApplication> FindApplications()
     {
         List<string> names = [];

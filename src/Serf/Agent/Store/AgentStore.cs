@@ -46,6 +46,12 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
         Events = store;
         _thread = new WorkerThread<StoreWork>("events", Handle);
         Checkpoints = new CheckpointDirectory(path, store.End, log);
+        if (store.IsDisplaced)
+        {
+            log.Write(LogLevel.Info, "agent: The event store is from another machine or port, so handlers begin anew");
+            Checkpoints.RemoveAll();
+        }
+
         Votes = new VoteStore(
             new StateDirectory(directory.PathOf("")),
             WriteVotes,
@@ -72,11 +78,13 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
         }
     }
 
+    /// <param name="port">The gossip port that is configured.</param>
     /// <param name="reportWait">Gets a line for the operator if the previous agent still has the store.</param>
     /// <param name="error">Why the default store cannot be used; otherwise null.</param>
     /// <returns>Null if the agent runs without a store.</returns>
     /// <exception cref="SerfException">The text for the line <c>Error creating Serf: </c>.</exception>
-    public static AgentStore? Open(AgentOptions options, ILog log, Action<string> reportWait, out string? error)
+    public static AgentStore? Open(
+        AgentOptions options, ushort port, ILog log, Action<string> reportWait, out string? error)
     {
         error = null;
         if (options.Config.IsStoreOff)
@@ -91,7 +99,7 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
         {
             StoreDirectory.AwaitStoppingAgent(path, reportWait);
             directory = isDefault ? StoreDirectory.OpenDefault(path) : new StoreDirectory(path);
-            EventStore store = StoreLoader.Open(directory, OptionsOf(options, isDefault), log);
+            EventStore store = StoreLoader.Open(directory, OptionsOf(options, isDefault, port), log);
             directory.Restored = file =>
             {
                 log.Write(LogLevel.Err, $"serf: Event store: {file} was deleted and has been rewritten");
@@ -217,11 +225,11 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
     public void Close(int millisecondsMax = Limits.SnapshotCloseMillisecondsMax) =>
         _ = _thread.Stop(TimeSpan.FromMilliseconds(millisecondsMax));
 
-    private static StoreOptions OptionsOf(AgentOptions options, bool isDefault) => new()
+    private static StoreOptions OptionsOf(AgentOptions options, bool isDefault, ushort port) => new()
     {
         Node = ByteString.FromText(options.Get(Settings.NodeName)),
         IsDefault = isDefault,
-        Machine = isDefault ? FingerprintOfMachine() : 0,
+        Machine = isDefault ? FingerprintOfMachine() ^ port : 0,
         SizeMax = options.Get(Settings.EventStoreSize),
         AgeMax = options.Get(Settings.EventStoreAge),
         OnPieceLoaded = new GarbageLimit().Enforce,

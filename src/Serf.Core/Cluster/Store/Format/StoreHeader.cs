@@ -66,8 +66,14 @@ internal sealed class StoreHeader
     /// <summary>The node may have handled later events than those in its default store.</summary>
     public bool IsStale { get; set; }
 
-    /// <summary>Each agent that has put events into this default store was told to join a cluster.</summary>
-    public bool IsJoining { get; set; }
+    /// <summary>At this start, <see cref="Machine"/> was another one. It is not written.</summary>
+    public bool IsDisplaced { get; set; }
+
+    /// <summary>
+    /// A hash of the join addresses of each agent that has put events into this default store; 0 if they differed, or
+    /// there were none.
+    /// </summary>
+    public ulong Joining { get; set; }
 
     /// <summary>Fingerprints of some members of the cluster to which this default store belongs.</summary>
     public uint[] Peers { get; set; } = [];
@@ -209,9 +215,9 @@ internal sealed class StoreHeader
             lines.Add("stale");
         }
 
-        if (IsJoining)
+        if (Joining != 0)
         {
-            lines.Add("joining");
+            lines.Add($"joining {Joining}");
         }
 
         if (Peers.Length > 0)
@@ -269,8 +275,8 @@ internal sealed class StoreHeader
             case ["stale"]:
                 IsStale = true;
                 break;
-            case ["joining"]:
-                IsJoining = true;
+            case ["joining", string hash]:
+                Joining = Number(hash);
                 break;
             case ["peers", .. string[] peers]:
                 Peers = Array.ConvertAll(peers, static peer => (uint)Number(peer));

@@ -85,10 +85,11 @@ internal static class StoreLoader
         directory = new FallbackDirectory(directory, log) { IsOpening = true };
         StoreHeader head = ReadHead(directory, options, log);
 
-        // A copy in a machine's image is as old as the image.
+        // A copy in a machine's image is as old as the image. On another port, the name may be that of another node.
         if (lacksEvents || head.Machine != options.Machine)
         {
             head.IsStale = true;
+            head.IsDisplaced = head.Machine != options.Machine;
             head.Machine = options.Machine;
             _ = head.Write(directory);
         }

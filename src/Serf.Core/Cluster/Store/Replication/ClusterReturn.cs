@@ -36,7 +36,7 @@ internal sealed class ClusterReturn(
     private readonly ulong _startPosition = store.End;
     private readonly ulong _startTime = store.TimeMax + 1;
     private readonly bool _isStale = store.IsStale;
-    private readonly bool _wasJoining = store.IsJoining;
+    private readonly ulong _joining = store.Joining;
     private readonly bool _hasPastEvents = store.HasPast || store.End > 0;
     private uint[] _peers = [.. store.Peers];
 
@@ -46,12 +46,16 @@ internal sealed class ClusterReturn(
     /// <summary>The store has a past, and no peer has shown yet whether it is that of this cluster.</summary>
     public bool IsOpen => Node.HasDefaultStore && _hasPastEvents && !eventState.IsContacted;
 
+    private ulong JoinHash => Node.Options.ExpectsPeers ? Node.Options.JoinHash | 1 : 0;
+
+    private bool WasJoining => _joining != 0 && _joining == JoinHash;
+
     public void Start()
     {
-        bool isJoining = Node.Options.ExpectsPeers && (_wasJoining || _startPosition == 0);
-        if (Node.HasDefaultStore && !writer.HasPast && isJoining != _wasJoining)
+        ulong joining = WasJoining || _startPosition == 0 ? JoinHash : 0;
+        if (Node.HasDefaultStore && !writer.HasPast && joining != _joining)
         {
-            writer.Run(opened => opened.SetJoining(isJoining));
+            writer.Run(opened => opened.SetJoining(joining));
         }
     }
 
@@ -135,7 +139,7 @@ internal sealed class ClusterReturn(
         // Events from a time alone are meant for the cluster only if the node was looking for it then.
         if (!writer.HasPast)
         {
-            return _wasJoining;
+            return WasJoining;
         }
 
         // Of two nodes that are both in doubt, the one that joins gives way.
