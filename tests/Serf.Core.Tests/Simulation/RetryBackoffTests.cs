@@ -5,6 +5,7 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Health;
 using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
+using Serf.Core.Tests.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Xunit;
@@ -125,6 +126,23 @@ public sealed class RetryBackoffTests
         queue.Fails = static _ => false;
         queue.Send(1);
         queue.Await(2);
+    }
+
+    // The room has 3,500 such jobs that only wait.
+    [Fact]
+    [Trait("Category", "Long")]
+    public void A_sender_counts_the_memory_of_pauses()
+    {
+        DelayScenario mail = new("one:mail,retries:5,backoff:1h-1h=work")
+        {
+            Program = static run => run.Failure = SimRun.ExitFailure,
+        };
+        mail.Sender.StoreSize = 1 << 20;
+        mail.Form();
+
+        int count = Enumerable.Range(0, 3000).TakeWhile(_ => mail.TrySend(mail.Order(0)).Rejection is null).Count();
+
+        Assert.InRange(count, 900, 2000);
     }
 
     [Fact]

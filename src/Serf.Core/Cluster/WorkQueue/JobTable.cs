@@ -50,6 +50,9 @@ internal sealed partial class JobTable(long room)
     /// <summary>The bytes of all jobs.</summary>
     public long JobSize { get; private set; }
 
+    /// <summary>What they count for when a sender adds another.</summary>
+    public long TakenRoom => JobSize + ((long)BackoffCount * Job.PauseOverhead);
+
     /// <summary>
     /// Up to this Lamport time, nobody knows whether an event in the store has had a handler. Such an event
     /// does not become a job.
@@ -141,7 +144,7 @@ internal sealed partial class JobTable(long room)
     /// <param name="limit">The <see cref="Room"/> of the node that has to store it.</param>
     public bool HasRoomFor(JobQueue queue, long limit, bool isDelayed)
     {
-        long size = JobSize + ((long)BackoffCount * Job.PauseOverhead);
+        long size = TakenRoom;
         if (size < limit)
         {
             return true;
