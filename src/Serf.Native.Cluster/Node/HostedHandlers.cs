@@ -141,7 +141,10 @@ internal sealed class HostedHandlers : ILocalHandlers
     {
         HandlerResult result = new(
             RunResults.NameOf(run.Handler.ResultName), attempt, RunResults.NameOf(run.Failure ?? ""), run.Duration,
-            _host.WallTime, [], IsOver: true);
+            _host.WallTime, [], IsOver: true)
+        {
+            IsOwnFailure = run.Failure is not null,
+        };
         Results.Ended(userEvent, result, isRepeat: attempt > 1);
     });
 }

@@ -848,7 +848,7 @@ internal sealed class HandlerScheduler(
         bool isEnding = Host.IsEnding || (EndsJobs && invocation.Lease is { OutlivesNode: false });
         if (isEnding && outcome is { IsSuccess: false, IsFinal: false, IsAttempt: true } or { IsFatal: true })
         {
-            outcome = RunOutcome.Interrupted with { Duration = outcome.Duration, Output = outcome.Output };
+            outcome = outcome.AsInterrupted();
         }
 
         HandlerRetryPolicy retries = Retries with { Count = invocation.Options.Retries ?? Retries.Count };

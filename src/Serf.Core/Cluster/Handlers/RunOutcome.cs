@@ -90,6 +90,9 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
     /// <summary>The end of the output; null for none.</summary>
     public byte[]? Output { get; init; }
 
+    /// <summary>The output is the stderr of a persistent handler, which may be about any of its events.</summary>
+    public bool IsOutputShared { get; init; }
+
     /// <summary>Replaces the usual <see cref="Summary"/>. A job keeps it even if the run was no attempt.</summary>
     public string? Reason { get; init; }
 
@@ -107,6 +110,10 @@ internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = tru
             return line.Length == 0 ? Failure ?? "" : $"{Failure}: {line}";
         }
     }
+
+    /// <summary>The same run, which counts as <see cref="Interrupted"/>.</summary>
+    public RunOutcome AsInterrupted() =>
+        Interrupted with { Duration = Duration, Output = Output, IsOutputShared = IsOutputShared };
 
     /// <summary>The handler has said that the event is bad. The failure is final, and no fault of this node.</summary>
     public RunOutcome AsFatal() => this with { IsFatal = true, IsFinal = true };

@@ -100,6 +100,36 @@ internal static class FailureText
         return earlier.Length == 0 ? obstacle : obstacle.Split("; ")[0] + EarlierPrefix + earlier;
     }
 
+    /// <summary>Keeps the agent's own words and a persistent handler's answer, and drops all quoted output.</summary>
+    /// <param name="failure">That of a run, or the reason of a job.</param>
+    public static string WithoutOutput(string failure)
+    {
+        FailureKind kind = KindOf(failure);
+
+        // An answer with words of its own is never followed by output.
+        if (kind is FailureKind.None or FailureKind.Unwritable
+            || failure.StartsWith("error ", StringComparison.Ordinal))
+        {
+            return failure;
+        }
+
+        if (kind.IsRefusal)
+        {
+            return failure.Split(EarlierPrefix)[0];
+        }
+
+        string[] parts = failure.Split(": ");
+        if (parts is ["signal", { } signal, ..])
+        {
+            return "signal: " + signal;
+        }
+
+        // Any other text may be a line that the program has written in place of an answer.
+        bool isKnown = kind != FailureKind.Other || parts[0] is "error" or "expired" or CannotStart
+            || failure.StartsWith(TimeoutPrefix, StringComparison.Ordinal);
+        return isKnown ? parts[0] : "failed";
+    }
+
     public static string Unwritable(string error) => UnwritablePrefix + error;
 
     /// <inheritdoc cref="HandlerResult.IsCutOff"/>

@@ -17,6 +17,7 @@ internal sealed record HandlerResult(
     private const byte RetrySignerFlag = 2;
     private const byte FetchOnlyFlag = 4;
     private const byte ShortenedFlag = 8;
+    private const byte OwnFailureFlag = 16;
     private const int LastLineSizeMax = 200;
 
     public bool IsSuccess => Failure.Length == 0;
@@ -55,6 +56,12 @@ internal sealed record HandlerResult(
     /// <summary>Output or earlier runs may have been left out, so that the report fits into a packet.</summary>
     public bool IsShortened { get; init; }
 
+    /// <summary>The run has failed, and is known not to be that of a persistent handler's process.</summary>
+    public bool IsOwnFailure { get; init; }
+
+    /// <summary>The output or the failure may have text that a persistent handler wrote about other events.</summary>
+    public bool MayQuoteOthers => !IsSuccess && !IsOwnFailure;
+
     internal void Write(ByteBuffer output, int outputSizeMax = int.MaxValue)
     {
         Varint.WriteText(ByteText.ToBytes(Command), output);
@@ -63,7 +70,8 @@ internal sealed record HandlerResult(
         Varint.Write((ulong)Duration.TotalMilliseconds, output);
         Varint.Write((ulong)EndedAt, output);
         output.WriteByte((byte)((IsOver ? OverFlag : 0) | (RetrySigner.Length > 0 ? RetrySignerFlag : 0)
-            | (IsFetchOnly ? FetchOnlyFlag : 0) | (IsShortened ? ShortenedFlag : 0)));
+            | (IsFetchOnly ? FetchOnlyFlag : 0) | (IsShortened ? ShortenedFlag : 0)
+            | (IsOwnFailure ? OwnFailureFlag : 0)));
         Varint.WriteText(Output.AsSpan(Math.Max(Output.Length - outputSizeMax, 0)), output);
         if (RetrySigner.Length > 0)
         {
@@ -86,6 +94,7 @@ internal sealed record HandlerResult(
         {
             IsFetchOnly = (flags & FetchOnlyFlag) != 0,
             IsShortened = (flags & ShortenedFlag) != 0,
+            IsOwnFailure = (flags & OwnFailureFlag) != 0,
             RetrySigner = (flags & RetrySignerFlag) != 0 ? ByteText.FromBytes(parts.Text()) : "",
         };
     }

@@ -25,6 +25,7 @@ internal static class RunResults
             isOver)
         {
             IsFetchOnly = run.Event is UserEvent { Files.IsFetchOnly: true },
+            IsOwnFailure = !outcome.IsSuccess && !outcome.IsOutputShared,
             RetrySigner = run.Retry?.Signer?.Name ?? "",
         };
     }

@@ -47,6 +47,9 @@ internal sealed class JobWaits
         SilentClient,
     }
 
+    /// <summary>Drops the failure of a restarting handler, which ends the text, in parentheses.</summary>
+    public static string WithoutFailure(string waitsFor) => waitsFor.Split(" (")[0];
+
     /// <returns>The words after "waits for"; empty if it has no worker, or needs only a free one.</returns>
     public string OfWaiting(Job job)
     {

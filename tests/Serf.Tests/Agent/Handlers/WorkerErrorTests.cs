@@ -37,6 +37,7 @@ public sealed class WorkerErrorTests : StoredHandlerFixture, IDisposable
         RunOutcome outcome = Run("user", script, count: 1)[0];
 
         Assert.Equal((summary, "full\n", isAttempt), (outcome.Summary, TextOf(outcome), outcome.IsAttempt));
+        Assert.True(outcome.IsOutputShared && outcome.AsInterrupted().IsOutputShared);
         Assert.Equal("full\n", Read(5));
     }
 

@@ -8,13 +8,19 @@ namespace Serf.Cluster.Results.Output;
 /// <param name="Size">All bytes so far, including those that are gone; 0 if the node has no such output.</param>
 internal readonly record struct OutputPiece(long Offset, ReadOnlyMemory<byte> Bytes, long Size)
 {
+    /// <summary>The bit of <see cref="Series"/> for <see cref="IsOwn"/>. Earlier releases never set it.</summary>
+    public const ulong OwnSeriesBit = 1UL << 62;
+
+    /// <summary>The whole output is known to be free of a persistent handler's stderr.</summary>
+    public bool IsOwn => (Series & OwnSeriesBit) != 0;
+
     /// <summary>
     /// Differs for each output of an event, and after a restart of the agent; 0 if the node has no such output. A
     /// retry prints other bytes at the same offsets, and this tells a reader so.
     /// </summary>
     public ulong Series { get; init; }
 
-    /// <summary>The bytes before this offset are left from the series before a restart.</summary>
+    /// <summary>The bytes before this offset are left from the series before, as after a restart.</summary>
     public long SeriesStart { get; init; }
 }
 
@@ -45,6 +51,9 @@ internal interface IOutputSink : IResultSink
 
     /// <summary>Where a newer event has replaced this one, the sink gets the output of the newer.</summary>
     bool FollowsReplacement => true;
+
+    /// <summary>The sink also gets output that may be about other events.</summary>
+    bool TakesSharedOutput => true;
 
     /// <summary>While this is false, nobody is asked for more output.</summary>
     bool HasRoomForOutput { get; }

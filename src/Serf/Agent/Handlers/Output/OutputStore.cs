@@ -74,11 +74,20 @@ internal sealed class OutputStore(string directory, Action<EventId> onAwaited)
 
     /// <param name="run">Stands for the run that has printed the bytes. Lines of two runs are not joined.</param>
     /// <param name="isKept">The bytes go to a file at once, because the run may end the agent.</param>
-    public void Append(EventId id, object run, ReadOnlySpan<byte> bytes, bool isKept = false)
+    /// <param name="isShared">The bytes may be about other events.</param>
+    public void Append(EventId id, object run, ReadOnlySpan<byte> bytes, bool isKept = false, bool isShared = false)
     {
         if (!_entries.TryGetValue(id, out Entry? entry))
         {
             _short.Add(_entries[id] = entry = new Entry(id));
+            entry.Series |= OutputPiece.OwnSeriesBit;
+        }
+
+        // A new series that continues the old one, so that its readers go on at their offsets.
+        if (isShared && (entry.Series & OutputPiece.OwnSeriesBit) != 0)
+        {
+            entry.Series &= ~OutputPiece.OwnSeriesBit;
+            entry.SeriesStart = entry.Size;
         }
 
         bool interrupts = entry.IsWithinLine && !ReferenceEquals(entry.Writer, run);
@@ -209,10 +218,10 @@ internal sealed class OutputStore(string directory, Action<EventId> onAwaited)
         public EventId Id => id;
 
         /// <inheritdoc cref="OutputPiece.Series"/>
-        public ulong Series { get; } = (ulong)DateTime.UtcNow.Ticks;
+        public ulong Series { get; set; } = (ulong)DateTime.UtcNow.Ticks;
 
         /// <inheritdoc cref="OutputPiece.SeriesStart"/>
-        public long SeriesStart { get; init; }
+        public long SeriesStart { get; set; }
 
         /// <summary>All bytes so far.</summary>
         public long Size { get; set; }

@@ -101,6 +101,21 @@ public sealed class OutputFollowerTests : IReportingStore, IOutputStore
         Assert.Equal(shown, sink.Shown);
     }
 
+    [Theory]
+    [InlineData(true, "<Waiting>one\n<Ended>.")]
+    [InlineData(false, "<Waiting>[?]<Ended>.")]
+    public void A_sink_without_shared_output_gets_only_the_events_own(bool isOwn, string shown)
+    {
+        Sink sink = new() { TakesSharedOutput = false };
+        _output.Series = isOwn ? OutputPiece.OwnSeriesBit : 1;
+        Watch(sink);
+        _world.Run(1);
+        _report = Ended("exit status 1", "one\n");
+        _world.Run(5);
+
+        Assert.Equal(shown, sink.Shown);
+    }
+
     [Fact]
     public void Readers_leave_room_for_others_and_an_abandoned_follow_frees_its_own()
     {
@@ -138,6 +153,8 @@ public sealed class OutputFollowerTests : IReportingStore, IOutputStore
         public bool IsReadOnly { get; init; }
 
         public bool FollowsReplacement { get; init; } = true;
+
+        public bool TakesSharedOutput { get; init; } = true;
 
         public bool WantsOutput => true;
 

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
@@ -155,6 +156,72 @@ public sealed class HttpAccessTests
         Assert.Equal(isShown, answer.Contains("bob", StringComparison.Ordinal));
         Assert.Equal(isShown, answer.Contains(newer.ToString(), StringComparison.Ordinal));
     }
+
+    [Theory]
+    [InlineData(false, "", false)]
+    [InlineData(false, Token, true)]
+    [InlineData(true, "", true)]
+    public void Shared_stderr_needs_the_token_or_an_open_RPC_port(bool isRpcOpen, string token, bool isShown)
+    {
+        HttpFixture bed = NewBed(isRpcOpen ? Caller.RpcUser : Caller.LocalUser);
+        EventId id = AddJob(bed, Open);
+        bed.Agent.Queues.Open[0] = bed.Agent.Queues.Open[0] with
+        {
+            State = JobState.New with { Reason = ByteString.FromText("cannot start: exit status 1: secret") },
+            WaitsFor = "the restart of the handler on web1 (exit status 1: secret (again))",
+        };
+        HandlerResult worker = new("./work", 1, "error no user", default, 0, "secret"u8.ToArray(), IsOver: true);
+        HandlerResult script = new("./script", 1, "exit status 3", default, 0, "disk full"u8.ToArray(), IsOver: true)
+        {
+            IsOwnFailure = true,
+        };
+
+        string job = bed.Get($"/v1/jobs/{id}", token).Body;
+        bed.Send($"GET /v1/events/{id}?output=true&counts=true HTTP/1.0\n{token}\n");
+        IOutputSink sink = (IOutputSink)bed.Agent.LastRuns!;
+        sink.Reported(_node, new(RunState.Ended, [worker, script]));
+        sink.JobEnded(new JobFate(JobFate.Failed, "web2", "error: secret"));
+        sink.Ended();
+        bed.Session.SendLate(bed.Now);
+        string results = bed.Take();
+
+        Assert.Equal(isShown, sink.TakesSharedOutput);
+        Assert.All([job, results], answer =>
+        {
+            Assert.Equal(isShown, answer.Contains("secret", StringComparison.Ordinal));
+            Assert.Contains("the restart of the handler on web1", answer, StringComparison.Ordinal);
+        });
+        Assert.Contains("cannot start", job, StringComparison.Ordinal);
+        Assert.Contains("error no user", results, StringComparison.Ordinal);
+        Assert.Contains("disk full", results, StringComparison.Ordinal);
+        Assert.Contains("web2", results, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("", "exit status 3")]
+    [InlineData(Token, "exit status 3\\nsecret")]
+    public void A_failed_query_quotes_output_only_with_the_token(string token, string detail)
+    {
+        HttpFixture bed = NewBed(Caller.LocalUser);
+
+        bed.Send($"POST /v1/query/{Open} HTTP/1.1\nHost: web1\n{token}\n");
+        bed.Agent.LastQuery!.Silent(_node, QuerySilence.Failed, "exit status 3\nsecret"u8.ToArray());
+
+        Assert.Contains($"\"detail\":\"{detail}\"", bed.Take(), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("", "")]
+    [InlineData("exit status 1: KeyError: 'secret'", "exit status 1")]
+    [InlineData("signal: killed: secret", "signal: killed")]
+    [InlineData("not finished within 3s: secret", "not finished within 3s")]
+    [InlineData("error: secret", "error")]
+    [InlineData("error 65: no such user", "error 65: no such user")]
+    [InlineData("refused: it is not signed; before: error: secret", "refused: it is not signed")]
+    [InlineData("the answer does not begin with the ID: secret", "failed")]
+    [InlineData("secret", "failed")]
+    public void A_reason_keeps_only_the_agents_words_and_the_answer(string reason, string permitted) =>
+        Assert.Equal(permitted, FailureText.WithoutOutput(reason));
 
     [Fact]
     public void An_outdated_token_closes_nothing_and_a_missing_one_names_the_command()

@@ -200,7 +200,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             error ??= members.Exists(member => member.Name == node) ? null : MemberEndpoints.Unknown(400, node);
         }
 
-        return error ?? QueryFeed.Begin(request.Session, agent, new QueryParameters
+        return error ?? QueryFeed.Begin(request, agent, new QueryParameters
         {
             Name = signature?.AddTo(request.Name) ?? request.Name,
             Payload = request.Body,

@@ -8,18 +8,6 @@ using Serf.Wire.Messages;
 
 namespace Serf.Agent.Api.Http.Endpoints;
 
-/// <summary>What a client may learn from the results of an event.</summary>
-internal enum ResultAccess : byte
-{
-    /// <summary>Whether the runs have succeeded.</summary>
-    Verdict,
-
-    /// <summary>Their output too, but nothing of the events that have replaced or overtaken it.</summary>
-    OwnEvent,
-
-    All,
-}
-
 /// <summary>
 /// Limits a local caller without a token to unsigned events whose names need no signature on this node
 /// (<c>docs/http.md#access</c>). To know the ID of such an event is the right to follow and to cancel it.

@@ -11,20 +11,20 @@ using Serf.Rpc.Server;
 namespace Serf.Agent.Api.Http.Endpoints;
 
 /// <summary>One client that receives a line for each answer to its query.</summary>
-internal sealed class QueryFeed(HttpSession session, IClientAgent agent) : IQuerySink, IHttpFeed
+internal sealed class QueryFeed(HttpSession session, IClientAgent agent, ResultAccess access) : IQuerySink, IHttpFeed
 {
     private readonly JsonWriter _json = new();
 
-    public static HttpError? Begin(HttpSession session, IClientAgent agent, QueryParameters parameters)
+    public static HttpError? Begin(HttpRequest request, IClientAgent agent, QueryParameters parameters)
     {
         // Answers come after this call only.
-        QueryFeed feed = new(session, agent);
+        QueryFeed feed = new(request.Session, agent, request.Results);
         if (AgentOperations.Query(agent, parameters, feed, mayPing: false) is { } rejection)
         {
             return HttpError.Of(rejection);
         }
 
-        session.Begin(HttpRouter.LinesType, feed);
+        request.Session.Begin(HttpRouter.LinesType, feed);
         return null;
     }
 
@@ -35,6 +35,11 @@ internal sealed class QueryFeed(HttpSession session, IClientAgent agent) : IQuer
 
     public void Silent(ByteString name, QuerySilence reason, byte[]? detail)
     {
+        if (reason == QuerySilence.Failed && detail is not null)
+        {
+            detail = access.PermitQueryFailure(detail);
+        }
+
         if (RpcNames.KindOf(reason) is { } kind)
         {
             Send(kind, name, detail is [] ? null : detail, "detail"u8);

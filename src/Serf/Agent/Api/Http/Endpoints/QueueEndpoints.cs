@@ -59,7 +59,7 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
 
     public HttpError? Show(HttpRequest request) => request.Parameters.Rest()
         ?? ErrorOf(Queues(request).FindJob($"{request.Name}", out JobInfo? job, out JobEnd? end))
-        ?? request.Reply(job is null ? QueueJson.Job(new(), end!) : QueueJson.Job(new(), job));
+        ?? request.Reply(job is null ? QueueJson.Job(new(), end!) : QueueJson.Job(new(), request.Results.Permit(job)));
 
     public HttpError? Retry(HttpRequest request) =>
         EventEndpoints.TakeSignature(request.Parameters, out Signature? signature)

@@ -69,6 +69,8 @@ internal sealed class RunFeed(
 
     bool IOutputSink.FollowsReplacement => Access == ResultAccess.All;
 
+    bool IOutputSink.TakesSharedOutput => Access == ResultAccess.All;
+
     bool IOutputSink.HasRoomForOutput => _backlog!.IsEmpty && session.HasRoom;
 
     long IOutputSink.TailSize => Tail!.Value;
@@ -148,7 +150,7 @@ internal sealed class RunFeed(
             Begin();
         }
 
-        _outcome.Add(node.ToString(), Permitted(report));
+        _outcome.Add(node.ToString(), Access.Permit(report));
         SendReport(node.ToString());
     }
 
@@ -163,7 +165,7 @@ internal sealed class RunFeed(
 
     public void JobEnded(JobFate fate)
     {
-        _outcome.Add(fate);
+        _outcome.Add(Access.Permit(fate));
         if (_outcome.Fate is { Worker.Length: > 0 })
         {
             SendReport(fate.Worker);
@@ -222,21 +224,6 @@ internal sealed class RunFeed(
     {
         Release();
         agent.AbandonRecords(this);
-    }
-
-    // The report on a replaced event has the runs of the newer one, which may be from another sender.
-    private EventReport Permitted(EventReport report)
-    {
-        if (Access == ResultAccess.All || (Access == ResultAccess.OwnEvent && report.ReplacedBy is null))
-        {
-            return report;
-        }
-
-        return report with
-        {
-            Results = [.. report.Results.Select(
-                static run => run with { Output = [], Failure = run.IsSuccess ? "" : "failed" })],
-        };
     }
 
     /// <returns>Null, or the reason why the event is not watched.</returns>
@@ -310,7 +297,9 @@ internal sealed class RunFeed(
 
     private string? Kept(OutcomeVerdict verdict)
     {
-        JobInfo? job = agent.Jobs.Find(_id) is { } found ? agent.Jobs.WithWaits([found], agent.Clock)[0] : null;
+        JobInfo? job = agent.Jobs.Find(_id) is { } found
+            ? Access.Permit(agent.Jobs.WithWaits([found], agent.Clock)[0])
+            : null;
         return KeptNotice.Of(
             verdict, job, agent.Jobs.ReliesOnOtherStores, agent.Jobs.PauseOf(agent.Clock),
             $"POST /v1/jobs/{_id}/cancel");
