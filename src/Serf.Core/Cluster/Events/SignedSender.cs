@@ -17,8 +17,9 @@ internal sealed class SignedSender(
     Action<EventOrder, Action<EventReceipt, EventRejection?>, Instant> send)
     : NodePart(node)
 {
-    // Members answer much sooner, unless they are cut off. The event is sent then, and reaches them later.
-    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(1);
+    // Enough for a round trip between continents. A longer wait for silent members would use up short signatures, and
+    // the two seconds after which a command counts as late.
+    private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(10);
 
     private readonly Queue<(EventOrder Order, Action<EventReceipt, EventRejection?> OnCompleted)> _postponed = new();
@@ -30,7 +31,7 @@ internal sealed class SignedSender(
     /// <inheritdoc cref="SerfNode.Send"/>
     public void Send(in EventOrder order, Action<EventReceipt, EventRejection?> onCompleted, Instant now)
     {
-        if (_postponed.Count == 0 && SignatureOf(order) is null)
+        if (_postponed.Count == 0 && !IsSigned(order))
         {
             send(order, onCompleted, now);
             return;
@@ -76,10 +77,10 @@ internal sealed class SignedSender(
         }
     }
 
-    private static Signature? SignatureOf(in EventOrder order)
+    private static bool IsSigned(in EventOrder order)
     {
         _ = Signature.TakeFrom(order.WireName, out Signature? signature);
-        return signature;
+        return signature is not null;
     }
 
     private bool AwaitsClocks(Instant now)
@@ -91,9 +92,6 @@ internal sealed class SignedSender(
         }
 
         _unknownSince = Instant.Min(_unknownSince, now);
-
-        // A short signature must not expire in this wait.
-        TimeSpan share = (SignatureOf(_postponed.Peek().Order)?.Limit ?? TimeSpan.Zero) / 4;
-        return now < _unknownSince + (share < _timeout ? share : _timeout);
+        return now < _unknownSince + _timeout;
     }
 }
