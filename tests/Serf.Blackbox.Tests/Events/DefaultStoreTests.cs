@@ -157,6 +157,23 @@ public sealed class DefaultStoreTests : BlackboxTest
     }
 
     [Fact]
+    public void The_first_node_of_a_cluster_on_another_port_passes_no_earlier_job_on()
+    {
+        Agent seed = Start("a");
+        seed.Run("queue", "-create", "mail");
+        seed.Run("event", "mail", "earlier");
+        Stop(seed);
+        string address = $"{seed.Address}:{Agent.GossipPort + 1}";
+        seed = Restart(seed, "-bind=" + address);
+
+        Agent worker = Start("b", "-join=" + address, "-event-handler=one:mail=" + Recorder("jobs"));
+        seed.Process.WaitForOutput("1 jobs of 'mail' are dropped");
+        worker.Run("event", "mail", "real");
+
+        Assert.EndsWith("|real", Assert.Single(AwaitRecorded("jobs", 1)), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_run_that_ends_its_agent_is_not_repeated()
     {
         string[] flags = [$"-event-handler=user={Recorder("runs")}; [ $SERF_USER_EVENT != reboot ] || kill -9 $(cat {PathOf("pid")})"];

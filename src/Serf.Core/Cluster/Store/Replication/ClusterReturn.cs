@@ -36,6 +36,7 @@ internal sealed class ClusterReturn(
     private readonly ulong _startPosition = store.End;
     private readonly ulong _startTime = store.TimeMax + 1;
     private readonly bool _isStale = store.IsStale;
+    private readonly bool _isDisplaced = store.IsDisplaced;
     private readonly ulong _joining = store.Joining;
     private readonly bool _hasPastEvents = store.HasPast || store.End > 0;
     private uint[] _peers = [.. store.Peers];
@@ -130,6 +131,12 @@ internal sealed class ClusterReturn(
 
     private bool IsSameCluster(StoreDigest? digest, in FirstPeer peer, bool sharesLineage)
     {
+        // This may be a clone, or the first node of a new cluster. Either way, it is another node now.
+        if (_isDisplaced)
+        {
+            return false;
+        }
+
         // A new node that joins this one has no other cluster.
         if (unsent.ArePast)
         {
