@@ -61,7 +61,7 @@ internal sealed class TagFilters(IReadOnlyList<KeyValuePair<ByteString, ByteStri
 
     /// <summary>
     /// Finds a filter that seems to be meant for a part of a value: it is one item of a member's list, or it selects
-    /// nobody and is a part of a member's value.
+    /// nobody and is a part of a member's value. Also applies <see cref="FindDropped"/>.
     /// </summary>
     /// <param name="nodes">The nodes that the event names; empty for all.</param>
     /// <param name="members">Those that could get the event.</param>
@@ -71,7 +71,7 @@ internal sealed class TagFilters(IReadOnlyList<KeyValuePair<ByteString, ByteStri
         IReadOnlyList<ByteString> nodes, IEnumerable<(ByteString Name, Tags Tags)> members,
         Func<string, string, string> spell)
     {
-        if (IsAnchored)
+        if (IsAnchored && nodes.Count == 0)
         {
             return null;
         }
@@ -108,15 +108,33 @@ internal sealed class TagFilters(IReadOnlyList<KeyValuePair<ByteString, ByteStri
             }
         }
 
-        return null;
+        return FindDropped(whole, members);
     }
 
-    /// <summary>The same for a node's own list of members.</summary>
+    /// <summary>A node that the user has named counts, so a filter must not leave it out in silence.</summary>
+    /// <returns>Null, or the error. Null also if the target selects nobody, which has its own error.</returns>
+    public static string? FindDropped(EventTarget target, IEnumerable<(ByteString Name, Tags Tags)> members)
+    {
+        if (target.Nodes.Count == 0 || target.Filters.Count == 0)
+        {
+            return null;
+        }
+
+        List<(ByteString Name, Tags Tags)> named = [.. members.Where(one => target.Names(one.Name))];
+        List<ByteString> dropped =
+            named.FindAll(one => !target.Selects(one.Name, one.Tags)).ConvertAll(static one => one.Name);
+        return dropped.Count == 0 || dropped.Count == named.Count
+            ? null
+            : $"these nodes are named, but do not match {EventTarget.Of([], target.Filters)}: {NameList.Of(dropped)}. "
+                + "Leave them out, or change the filter";
+    }
+
+    /// <summary>Finds such a filter for a node's own list of members.</summary>
     public string? FindNarrowing(
         IReadOnlyList<ByteString> nodes, IEnumerable<MemberInfo> members, Func<string, string, string> spell) =>
         FindNarrowing(
             nodes,
-            members.Where(static one => one.Status != MemberStatus.Left || one.IsExpected)
+            members.Where(static one => !one.HasUnknownTags && (one.Status != MemberStatus.Left || one.IsExpected))
                 .Select(static one => (one.Name, one.Tags)),
             spell);
 

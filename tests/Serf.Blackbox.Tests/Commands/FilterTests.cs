@@ -83,6 +83,24 @@ public sealed class FilterTests : CommandCluster
         AssertEnds(0, "1 of 1", one.Cli("event", "-wait", "-node=one,two", "job"));
     }
 
+    [Fact]
+    public void A_named_node_that_a_filter_leaves_out_is_an_error()
+    {
+        Agent one = Pair("env=prod", "env=preprod");
+        using HttpPort port = new(one.Address);
+        string[] flags = ["-node=one,two", "-tag=env=prod"];
+        CliResult[] results =
+        [
+            RunAsAnna(one, [.. flags, "--", Mark]),
+            one.Cli(["event", .. flags, "mark"]),
+            one.Cli(["deploy", $"-sign={PathOf("anna")}", .. flags, "app", "v1", "--", Mark]),
+        ];
+
+        Assert.All(results, result => AssertEnds(1, @"named, but do not match env=\^prod\$: two", result));
+        Assert.Equal(400, port.Post("/v1/event/mark?node=one&node=two&tag=env=prod", "").Status);
+        Assert.Empty(Recorded("runs"));
+    }
+
     private Agent Pair(string firstTag, string secondTag)
     {
         string[] flags = [AllowsAnna, $"-event-handler=user:mark={Mark}"];

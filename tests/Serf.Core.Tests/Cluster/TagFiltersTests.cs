@@ -54,6 +54,22 @@ public sealed class TagFiltersTests
             [(ByteString.FromText("a"), Tags.From(Role("web"))), (ByteString.FromText("b"), Tags.From(Role("web,db")))],
             static (_, text) => text));
 
+    [Theory]
+    [InlineData("web", "do not match role=^web$: b")]
+    [InlineData("^web$", "do not match role=^web$: b")]
+    [InlineData("web|db", null)]
+    [InlineData("lb", null)]
+    public void A_filter_may_leave_out_all_named_nodes_or_none(string expression, string? text)
+    {
+        (ByteString a, ByteString b) = (ByteString.FromText("a"), ByteString.FromText("b"));
+
+        string? error = new TagFilters(Role(expression)).FindNarrowing(
+            [a, b], [(a, Tags.From(Role("web"))), (b, Tags.From(Role("db")))], static (_, given) => given);
+
+        Assert.Equal(text is null, error is null);
+        Assert.Contains(text ?? "", error ?? "", StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_target_from_the_wire_or_the_store_still_matches_anywhere() =>
         Assert.True(EventTarget.Of([], Role("web")).Selects(default, Tags.From(Role("webmail"))));

@@ -76,6 +76,8 @@ public sealed class StrayWordTests : IDisposable
     [InlineData("once|backup|-every=1m|--|df|-h", "serf once -every=1m backup -- df -h\n")]
     [InlineData("wait|web5", "write -node=web5\n")]
     [InlineData("tags|-set|a=b|c=d", "repeat the flag: -set=c=d")]
+    [InlineData("members|alive", "Write -status=alive\n")]
+    [InlineData("members|-tag|env=prod|role=web", "repeat the flag: -tag=role=web")]
     [InlineData("members|-detailed|false", "Write -detailed=false\n")]
     [InlineData("members|-detailed|true|-status=failed", "Write -detailed=true\n")]
     [InlineData("members|\u2013rpc-auth=hunter2", "Write -rpc-auth=")]
@@ -116,6 +118,10 @@ public sealed class StrayWordTests : IDisposable
         new CliRun(0, "Event 'compress' dispatched! Coalescing enabled: true\n", ""),
         CliRun.Of(_server, "event", "compress", "-v"));
 
+    [Fact]
+    public void A_second_key_to_delete_gets_its_own_advice() => Assert.Contains(
+        "repeat -delete", CliRun.Of(_server, "tags", "-delete", "x", "y").Output, StringComparison.Ordinal);
+
     [Theory]
     [InlineData("web2")]
     [InlineData("10.0.0.2")]
@@ -131,6 +137,7 @@ public sealed class StrayWordTests : IDisposable
     [Theory]
     [InlineData("-retry-join|a|b|-encrypt=key", "repeat the flag: -retry-join=b")]
     [InlineData("-rejoin|true|-encrypt=key", "Write -rejoin=true")]
+    [InlineData("-event-handler|user:x=echo|hi", "Quote a command that has spaces")]
     [InlineData("-rejoin|true", null)]
     [InlineData("-node=a|", null)]
     public void The_agent_has_the_same_rules(string line, string? correction)

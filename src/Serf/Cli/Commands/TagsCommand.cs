@@ -56,7 +56,7 @@ internal sealed class TagsCommand(FlagSet flags) : ClientCommand(flags)
 
         using RpcClient client = Connect(context, "Error setting tags: ");
         NameRemoteNode(context, client);
-        RequireOwnNode(client, "change");
+        RequireOwnNode(client, "change", _delete.IsSet ? ". If it is another key, repeat -delete for it" : "");
         client.Call(RpcCommands.Tags, new TagsRequest(
             Tags.From(ReadPairs(_set)), _delete.Value.ConvertAll(ByteString.FromText)));
         context.Output.Write("Successfully updated agent tags\n");

@@ -62,7 +62,8 @@ internal sealed class StrayWords(FlagSet flags, string[] words)
         // The hyphen is missing, or a word processor has replaced it.
         string name = word.TrimStart('-', '\u2013', '\u2014').Split('=')[0];
         string value = word.Contains('=', StringComparison.Ordinal) ? "=..." : "";
-        if (flags.Names.Contains(name))
+        bool isNextPair = LastFlag is "tag" or "set" && value.Length > 0 && char.IsLetter(word[0]);
+        if (flags.Names.Contains(name) && !isNextPair)
         {
             return word[0] == '-'
                 ? $"-{name} follows --, which ends the flags. Remove the --"
@@ -108,6 +109,16 @@ internal sealed class StrayWords(FlagSet flags, string[] words)
 
     private string AdviceFor(string word)
     {
+        if (LastFlag.Split('-') is ["event" or "add", "handler" or "worker"])
+        {
+            return $". Quote a command that has spaces, or repeat -{LastFlag} for another one";
+        }
+
+        if (word is "alive" or "left" or "failed" && flags.Names.Contains("status"))
+        {
+            return $". Write -status={word}";
+        }
+
         if (flags.IsList(LastFlag))
         {
             return $". For another value, repeat the flag: -{LastFlag}={ShellWord.Of(word)}. Quote a value with spaces";

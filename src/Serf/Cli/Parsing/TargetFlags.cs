@@ -10,6 +10,7 @@ using Serf.Primitives.RegularExpressions;
 using Serf.Primitives.Text;
 using Serf.Rollouts;
 using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Parsing;
 
@@ -53,8 +54,7 @@ internal sealed class TargetFlags(FlagSet flags)
     {
         List<KeyValuePair<ByteString, ByteString>> filters = Command.ReadPairs(_tags);
         List<RpcMember> required = members.FindAll(selection.IsRequired);
-        if (new TagFilters(filters).FindNarrowing(
-            selection.Target.Nodes, required.ConvertAll(static one => (one.Name, one.Tags)), Spelling) is { } error)
+        if (new TagFilters(filters).FindNarrowing(selection.Target.Nodes, TagsOf(required), Spelling) is { } error)
         {
             throw new CommandException(VisibleText.Of($"Error: {error}"));
         }
@@ -65,6 +65,15 @@ internal sealed class TargetFlags(FlagSet flags)
         }
     }
 
+    /// <exception cref="CommandException">A filter leaves out a node that the target names.</exception>
+    public static void RefuseDropped(EventTarget target, List<RpcMember> members)
+    {
+        if (TagFilters.FindDropped(target, TagsOf(members)) is { } error)
+        {
+            throw new CommandException(VisibleText.Of($"Error: {error}"));
+        }
+    }
+
     /// <returns>The flag that gives this filter of the wire.</returns>
     public static string FlagOf(string tag, string filter) => Spelling(tag, filter switch
     {
@@ -72,6 +81,9 @@ internal sealed class TargetFlags(FlagSet flags)
         _ when TagFilters.Anchor(filter) == filter => filter,
         _ => $".*({filter}).*",
     });
+
+    private static List<(ByteString Name, Tags Tags)> TagsOf(List<RpcMember> members) =>
+        members.FindAll(static one => !one.HasUnknownTags).ConvertAll(static one => (one.Name, one.Tags));
 
     private static string Spelling(string tag, string expression) => "-tag=" + ShellWord.Of($"{tag}={expression}");
 
