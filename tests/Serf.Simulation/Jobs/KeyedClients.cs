@@ -36,7 +36,7 @@ internal sealed class KeyedClients(SimCluster cluster, JobRecorder record)
     private SimJob Begin(SimAgent agent, int key, TimeSpan delay, SimJob? twin)
     {
         SimJob job = record.Add(agent.Host, twin, delay);
-        job.Key = new SimKey(ByteString.FromText($"key-{key}"), job.WireName, job.Payload);
+        job.Key = new SimKey(ByteString.FromText($"key-{key}"));
         Request(agent, job, job.Key);
         RepeatLater(agent.Machine, job, RequestCountMax - 1);
         return job;

@@ -7,7 +7,7 @@ namespace Serf.Simulation.Jobs;
 /// The key of a job, and the check of its requests, which all go to one machine: the job gets one ID, and is not taken
 /// for another job. <see cref="JobChecker"/> then holds that it runs. Methods return null, or what is wrong.
 /// </summary>
-internal sealed class SimKey(ByteString text, ByteString wireName, byte[] payload)
+internal sealed class SimKey(ByteString text)
 {
     private int _requestCount;
     private bool _wasEarly;
@@ -17,7 +17,12 @@ internal sealed class SimKey(ByteString text, ByteString wireName, byte[] payloa
     public ByteString Text { get; } = text;
 
     /// <summary>Tells the job's events from those of other keys with its payload.</summary>
-    public ulong Hash { get; } = EventId.Of(0, KeyMark.AddTo(wireName.Span, text.Span, payload).Span, payload).Hash;
+    public bool IsIn(UserEvent userEvent)
+    {
+        // A large payload travels as a file, so the name and the payload of the event differ from those of the request.
+        ByteString keyed = KeyMark.AddTo(SenderMark.RemoveFrom(userEvent.WireName.Span), Text.Span, userEvent.Payload);
+        return keyed == userEvent.WireName;
+    }
 
     /// <param name="isEarly">The agent has met no member, so the job may still get another Lamport time.</param>
     public void NoteRequest(bool isEarly)

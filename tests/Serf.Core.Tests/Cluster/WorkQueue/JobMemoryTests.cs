@@ -142,7 +142,8 @@ public sealed class JobMemoryTests
             _table.End(new JobCompletion(EventId.Of(time, KeyOf(time).Span, []), JobOutcome.Ok, Node: 1, At: 1));
         }
 
-        Assert.InRange(HeapSize.Of(_table.Keys), 1, 8 * 1024 * 1024);
+        // The index refers to the tombstones, which the table has anyway.
+        Assert.InRange(HeapSize.Of(_table.Keys) - HeapSize.Of(_table.Completions), 1, 8 * 1024 * 1024);
     }
 
     [Fact]
