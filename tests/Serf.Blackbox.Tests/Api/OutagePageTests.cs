@@ -150,6 +150,7 @@ public sealed class OutagePageTests : CommandCluster
         browser.Photograph("frozen");
         web.Process.Send(Signal.Continue);
         browser.AwaitText("#place", "Live from web");
+        Eventually.True("the late answer ends the question", Patience, () => browser.Text("#confirm").Length == 0);
         Assert.Empty(browser.Surprises);
     }
 
