@@ -128,10 +128,19 @@ public sealed class BroadcastTreeTests(ITestOutputHelper output)
 
         double DelayWith(ProgramRelease release)
         {
-            Trial trial = new(count, release);
-            List<SimAgent> receivers = play(trial);
-            List<double> delays = trial.DelaysOf(receivers);
-            Assert.Equal(trial.SentCount * receivers.Count, delays.Count);
+            // In a small cluster, one unlucky second would decide the percentile.
+            List<double> delays = [];
+            for (ulong seed = 1; seed <= (count < 8 ? 6UL : 1); seed++)
+            {
+                Trial trial = new(count, release, seed: seed);
+                List<SimAgent> receivers = play(trial);
+                List<double> ofSeed = trial.DelaysOf(receivers);
+                Assert.Equal(trial.SentCount * receivers.Count, ofSeed.Count);
+                output.WriteLine($"{release}, seed {seed}: {ofSeed[(int)(percentile * (ofSeed.Count - 1))]:F3} s");
+                delays.AddRange(ofSeed);
+            }
+
+            delays.Sort();
             return delays[(int)(percentile * (delays.Count - 1))];
         }
     }
@@ -141,9 +150,9 @@ public sealed class BroadcastTreeTests(ITestOutputHelper output)
         private readonly Dictionary<int, Instant> _sentAt = [];
         private readonly List<(SimAgent Agent, double Delay)> _arrivals = [];
 
-        public Trial(int count, ProgramRelease release, ProgramRelease? lastRelease = null, bool hasStores = false)
+        public Trial(int count, ProgramRelease release, ProgramRelease? lastRelease = null, bool hasStores = false, ulong seed = 1)
         {
-            Cluster = new(SimCluster.NewWorld(seed: 1, count + 1));
+            Cluster = new(SimCluster.NewWorld(seed, count + 1));
             for (int slot = 0; slot < count; slot++)
             {
                 // The stalls of a simulated disk would hide the delays of the network.
