@@ -544,7 +544,8 @@ public sealed class RolloutTests : MixedTest
             [
                 $"-tag=role={role ?? name.TrimEnd("0123456789".ToCharArray())}",
                 $"-event-handler=user:deploy,query:deploy=sh {PathOf("deploy.sh")}",
-                hasStore ? $"-event-store={PathOf(name + "-events")}" : $"-snapshot={PathOf(name + "-snapshot")}",
+                hasStore ? $"-event-store={PathOf(name + "-events")}" : "-event-store=off",
+                .. hasStore ? (string[])[] : [$"-snapshot={PathOf(name + "-snapshot")}"],
                 .. joined is null ? (string[])[] : [$"-join={joined.Gossip}"],
             ])).Started();
     }
