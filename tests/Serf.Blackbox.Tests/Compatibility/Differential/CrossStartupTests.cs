@@ -103,6 +103,8 @@ public sealed class CrossStartupTests : CrossTest
                 string.Empty, "the log that was held is not lost: it goes to standard error"),
             .. AllowedDifference.Usage("-.*", Side.Agent),
             AllowedDifference.Places("-config-file of .*"),
+            new("-config-file of .*", Side.Agent, @"(?m)(?<=invalid character '.{1,2}') (looking for|in string) .*$",
+                string.Empty, "ours names the line and the cause in place of the parser's state"),
             new("-.*", Side.Agent, @"; did you mean ""[\w-]+""\?", string.Empty, "ours guesses what was meant"),
             new("-.*:x", Side.Agent, "(address|lookup)(?= tcp/x: unknown port)", "lookup",
                 "words of the runtime of 0.10.2-dev"),
