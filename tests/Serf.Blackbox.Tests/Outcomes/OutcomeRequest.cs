@@ -89,9 +89,13 @@ public sealed record OutcomeRequest(RequestKind Kind, string Payload)
             return request;
         }
 
-        // The first named node has handlers, so that every request can succeed.
+        // All named nodes have handlers, so that every request can succeed.
         string first = chance.Pick([.. cluster.Machines.Where(machine => machine.HasHandlers)]).Name;
-        string[] nodes = [.. cluster.Machines.Select(machine => machine.Name).Where(name => chance.Next(3) == 0 || name == first)];
+        string[] nodes =
+        [
+            .. cluster.Machines.Where(machine => (chance.Next(3) == 0 && machine.HasHandlers) || machine.Name == first)
+                .Select(machine => machine.Name),
+        ];
         request = chance.Next(6) switch
         {
             0 or 1 => request with { Role = "web" },
