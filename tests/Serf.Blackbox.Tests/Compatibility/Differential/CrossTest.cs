@@ -122,8 +122,11 @@ public abstract class CrossTest : BlackboxTest
         string shown = $"status {result.ExitCode}\n{corner.Masked(result.Output)}"
             + $"--- standard error\n{corner.Masked(result.ErrorWithoutCopy)}";
 
-        // Each start of our agent names its default store.
-        shown = Regex.Replace(shown, @"(?m)^.*\[INFO\] agent: Storing events in .*\n", string.Empty);
+        // Each start of our agent names its default store, and a join says if it leaves the events of earlier cases behind.
+        shown = Regex.Replace(
+            shown,
+            @"(?m)^.*\[INFO\] (agent: Storing events in|serf: The events, jobs and keys that were stored before) .*\n",
+            string.Empty);
         return step.IsUnordered ? Masks.Sorted(shown) : shown;
     }
 
