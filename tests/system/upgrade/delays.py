@@ -3,6 +3,7 @@ import json
 import sys
 import time
 from pathlib import Path
+from subprocess import CompletedProcess
 
 from cluster import Cluster, Node, Program
 from harness import Failure, kill, wait_for
@@ -63,6 +64,9 @@ class Scenario:
 
         # A node that has restarted alone takes no delay, but it finds an open job without one.
         self.flags["distant"] = ["-key=distant"]
+
+        # It refuses keys during the minute in which it expects its cluster.
+        wait_for(f"{newcomer} takes keys", lambda: "has not heard" not in self.repeat(newcomer, "distant").stdout, 120)
         self.expect_repeats(newcomer, "distant")
         self.expect_runs("old", "to-new", "to-old", "rolled-back")
 
@@ -83,9 +87,12 @@ class Scenario:
         self.flags[payload] = [f"-delay={seconds}s", f"-key={payload}"]
         node.run("event", *self.flags[payload], "mail", payload)
 
+    def repeat(self, node: Node, payload: str) -> CompletedProcess:
+        return node.attempt("event", *self.flags[payload], "mail", payload)
+
     def expect_repeats(self, node: Node, *payloads: str) -> None:
         for payload in payloads:
-            result = node.attempt("event", *self.flags[payload], "mail", payload)
+            result = self.repeat(node, payload)
             if result.returncode != 0 or "Not sent again" not in result.stderr:
                 raise Failure(f"{node} does not know the job {payload} as a repeat: {result}")
 
