@@ -18,8 +18,9 @@ internal sealed class ForceLeaveCommand(FlagSet flags) : ClientCommand(flags)
 
           Marks a failed or stopped member as "left" for good, so that the cluster stops
           counting it and trying to reconnect to it. Otherwise that goes on until the
-          reconnect timeout (24 hours by default). If the node is actually alive, it
-          rejoins automatically.
+          reconnect timeout (24 hours by default), and without end for a server from
+          serf init or serf join. If the node is actually alive, it rejoins
+          automatically.
 
         Options:
 

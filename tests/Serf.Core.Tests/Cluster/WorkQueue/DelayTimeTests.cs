@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Xunit;
 using static Serf.Core.Tests.Cluster.WorkQueue.DelayScenario;
