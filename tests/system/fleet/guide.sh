@@ -134,7 +134,7 @@ say "Patch and reboot"
 before=$(boot_ids $members)
 step patch
 have_rebooted "$before" $members
-locally 'lb1 is patched too' "$(block docs/guide.md patch | sed 's/role=^web/role=^lb/; s/:8080//')"
+locally 'lb1 is patched too' "$(block docs/guide.md patch | sed 's/role=web/role=lb/; s/:8080//')"
 
 say "See who ran what"
 step history
