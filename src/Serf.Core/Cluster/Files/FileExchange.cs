@@ -95,7 +95,10 @@ internal sealed class FileExchange : NodePart
             if (set.IsComplete && userEvent.Sender == Node.Name)
             {
                 set.UploadEnd = now;
-                set.OfferedAt = !userEvent.HasLargePayload && SelectsOthers(userEvent) ? now : set.OfferedAt;
+                if (!userEvent.HasLargePayload && SelectsOthers(userEvent))
+                {
+                    set.OfferedAt = now;
+                }
             }
         }
 
