@@ -27,7 +27,7 @@ require JOB_TIME '([01][0-9]|2[0-3]):[0-5][0-9]' 'a time of the form HH:MM'
 if [ -n "${QUEUE:-}" ]; then
     require QUEUE '[A-Za-z0-9][A-Za-z0-9._-]*' 'one name without *, such as myapp-jobs'
     require WORKER '.+' 'a command in quotes'
-    require WORKER_OPTIONS '(,?(timeout|retries|fatal|concurrency|prefetch):[0-9][0-9a-z.]*|,?no-repeat)+' \
+    require WORKER_OPTIONS '(,?(timeout|retries|backoff|fatal|concurrency|prefetch):[0-9][0-9a-z.-]*|,?no-repeat)+' \
         'options of a handler, such as timeout:5m,retries:10'
 fi
 
