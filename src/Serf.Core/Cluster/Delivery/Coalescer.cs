@@ -184,6 +184,9 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
 
     protected override void Release()
     {
+        // Of stop, start and stop, the second stop must come last.
+        _held.RemoveAll(static events => events.Count == 0);
+        _held.Sort(static (one, other) => EventId.Compare(one[0].Id, other[0].Id));
         foreach (HeldEvents events in _held)
         {
             Deliver(events);
