@@ -61,6 +61,24 @@ public sealed class DefaultStoreTests : BlackboxTest
     }
 
     [Fact]
+    public void Missed_events_that_are_merged_run_in_the_order_of_the_last_of_each_name()
+    {
+        Agent sender = Start("a");
+        string[] flags = ["-join=" + sender.Gossip, "-event-handler=user=" + Recorder("runs")];
+        Agent worker = Start("b", flags);
+        sender.Run("event", "-coalesce=false", "item", "0");
+        AwaitRecorded("runs", 1);
+        Stop(worker);
+        sender.Run("event", "stop", "1");
+        sender.Run("event", "start", "2");
+        sender.Run("event", "stop", "3");
+
+        Restart(worker, flags);
+
+        Assert.Equal(["0", "2", "3"], AwaitRecorded("runs", 3).Select(static run => run.Split('|')[3]));
+    }
+
+    [Fact]
     public void A_returning_node_finds_the_one_store_among_agents_without()
     {
         Agent plain = Start("a", "-event-store=off");
@@ -105,6 +123,29 @@ public sealed class DefaultStoreTests : BlackboxTest
         AwaitRecorded("notes", 1);
         Assert.EndsWith("|real", Assert.Single(AwaitRecorded("runs", 1)), StringComparison.Ordinal);
         Assert.EndsWith("|real", Assert.Single(Recorded("jobs")), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("list")]
+    [InlineData("snapshot")]
+    [InlineData("address")]
+    public void A_returning_member_keeps_its_jobs_if_a_new_node_answers_first(string way)
+    {
+        Agent old = Start("old");
+        string[] snapshot = way == "snapshot" ? ["-snapshot=" + Path.Combine(Folder, "snapshot")] : [];
+        Agent member = Start("b", ["-join=" + old.Gossip, .. snapshot]);
+        member.Run("queue", "-create", "mail");
+        member.Run("event", "mail", "kept");
+        member.Process.Send(Signal.Terminate);
+        member.Process.WaitForExit();
+        Stop(old);
+        string address = way == "address" ? old.Address : NextAddress();
+        Agent added = Keep(new Agent(Binaries.Ours, "new", address, ["-event-handler=one:mail=" + Recorder("jobs")])).Started();
+
+        string[] further = way == "list" ? ["-join=" + old.Gossip] : snapshot;
+        Restart(member, ["-join=" + added.Gossip, .. further]);
+
+        Assert.EndsWith("|kept", Assert.Single(AwaitRecorded("jobs", 1, TimeSpan.FromSeconds(90))), StringComparison.Ordinal);
     }
 
     [Theory]

@@ -20,10 +20,11 @@ internal sealed class ClusterReturn(
     IMemberView members, PeerClient peers)
     : NodePart(node)
 {
-    private const int PeerCountMax = 32;
+    // Two for each member: one of its name and address, and one of its address alone.
+    private const int FingerprintCountMax = 64;
 
-    // While this many recorded members are alive, the record is not rewritten.
-    private const int PeerCountMin = 8;
+    // While this many recorded fingerprints are those of live members, the record is not rewritten.
+    private const int FingerprintCountMin = 16;
 
     // Members that get this node's clock at once. The others get it with their next event or state exchange.
     private const int InformedCountMax = 32;
@@ -41,6 +42,12 @@ internal sealed class ClusterReturn(
     private readonly bool _hasPastEvents = store.HasPast || store.End > 0;
     private uint[] _peers = [.. store.Peers];
 
+    // The join addresses at which the node has had members.
+    private readonly List<NodeAddress> _recordedTargets = [];
+
+    // The snapshot has one of the recorded members.
+    private bool _isRejoining;
+
     // The snapshot has shown that the node has handled the events before this time; 0 if the store knows of them.
     private ulong _snapshotEnd;
 
@@ -51,12 +58,35 @@ internal sealed class ClusterReturn(
 
     private bool WasJoining => _joining != 0 && _joining == JoinHash;
 
-    public void Start()
+    /// <param name="known">The peers in the snapshot.</param>
+    public void Start(IReadOnlyList<KnownPeer> known)
     {
+        foreach (KnownPeer peer in known)
+        {
+            _isRejoining |= peer.Name != Node.Name && IsRecorded(peer.Address);
+        }
+
         ulong joining = WasJoining || _startPosition == 0 ? JoinHash : 0;
         if (Node.HasDefaultStore && !writer.HasPast && joining != _joining)
         {
             writer.Run(opened => opened.SetJoining(joining));
+        }
+    }
+
+    public void OnJoin(IReadOnlyList<JoinTarget> targets)
+    {
+        if (!IsOpen)
+        {
+            return;
+        }
+
+        _recordedTargets.Clear();
+        foreach (JoinTarget target in targets)
+        {
+            if (target.Error is null && IsRecorded(target.Address))
+            {
+                _recordedTargets.Add(target.Address);
+            }
         }
     }
 
@@ -115,11 +145,16 @@ internal sealed class ClusterReturn(
             return;
         }
 
-        List<uint> alive =
-            members.FindOthers(static member => member.Status == MemberStatus.Alive).ConvertAll(FingerprintOf);
-        if (alive.Count(_peers.Contains) < Math.Min(alive.Count, PeerCountMin))
+        List<uint> alive = [];
+        foreach (ClusterMember member in members.FindOthers(static member => member.Status == MemberStatus.Alive))
         {
-            uint[] recorded = [.. alive.Union(_peers).Take(PeerCountMax)];
+            alive.Add(FingerprintOf(member));
+            alive.Add(FingerprintOf(member.Address));
+        }
+
+        if (alive.Count(_peers.Contains) < Math.Min(alive.Count, FingerprintCountMin))
+        {
+            uint[] recorded = [.. alive.Union(_peers).Take(FingerprintCountMax)];
             _peers = recorded;
             writer.Run(opened => opened.SetPeers(recorded));
         }
@@ -128,6 +163,11 @@ internal sealed class ClusterReturn(
     // A name alone proves nothing: test and production may share theirs.
     private static uint FingerprintOf(ClusterMember member) =>
         EventOrigin.HashOf(ByteString.FromText($"{member.Name} {member.Address.Canonical()}").Span);
+
+    private static uint FingerprintOf(NodeAddress address) =>
+        EventOrigin.HashOf(ByteString.FromText(address.Canonical().ToString()).Span);
+
+    private bool IsRecorded(NodeAddress address) => _peers.Contains(FingerprintOf(address));
 
     private bool IsSameCluster(StoreDigest? digest, in FirstPeer peer, bool sharesLineage)
     {
@@ -151,6 +191,18 @@ internal sealed class ClusterReturn(
 
         // Of two nodes that are both in doubt, the one that joins gives way.
         if (sharesLineage || peer.ListsThisNode || (peer.HasDialled && digest is { IsTentative: true }))
+        {
+            return true;
+        }
+
+        // The node also joins a member of its cluster. The peer was only the first of the list to answer.
+        if (_recordedTargets.Exists(address => !members.HasAliveAt(address)))
+        {
+            return true;
+        }
+
+        // A peer that has met nobody is a new member, if this node looks for its cluster where it was before.
+        if (digest is { Lineages.Count: 0 } && (_isRejoining || WasJoining))
         {
             return true;
         }
@@ -189,6 +241,7 @@ internal sealed class ClusterReturn(
         eventState.TimeMin = Math.Max(eventState.TimeMin, _startTime);
         _peers = [];
         writer.LeaveCluster(_startPosition, _startTime);
+        writer.Run(opened => opened.SetJoining(JoinHash));
         unsent.SkipEarlierAgents(_startPosition);
         Node.Observer.OnClusterChanged(_startTime, now);
         if (_startPosition > 0)
