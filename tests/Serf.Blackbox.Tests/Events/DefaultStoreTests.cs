@@ -184,17 +184,24 @@ public sealed class DefaultStoreTests : BlackboxTest
     }
 
     [Fact]
-    public void A_job_of_a_lone_agent_outlasts_its_restart_until_a_worker_joins()
+    public void The_jobs_of_a_lone_agent_outlast_its_restart_but_its_events_are_not_replayed()
     {
         Agent seed = Start("a");
         seed.Run("queue", "-create", "mail");
         seed.Run("event", "mail", "kept");
+        seed.Run("event", "-delay=3s", "mail", "delayed");
+        seed.Run("event", "-coalesce=false", "wipe", "trial");
         Stop(seed);
         seed = Restart(seed);
+        seed.Run("event", "-coalesce=false", "wipe", "early");
 
         Start("b", "-join=" + seed.Gossip, "-event-handler=one:mail=" + Recorder("jobs"));
+        Start("c", "-join=" + seed.Gossip, "-replay", "-event-handler=user:wipe=" + Recorder("runs"));
+        seed.Run("event", "-coalesce=false", "wipe", "real");
 
-        AwaitRecorded("jobs", 1);
+        AwaitRecorded("jobs", 2);
+        AwaitRecorded("runs", 2);
+        Assert.Equal(["early", "real"], PayloadsOf("wipe"));
     }
 
     [Fact]

@@ -111,6 +111,11 @@ internal sealed class ClusterReturn(
         {
             Leave(now);
         }
+        else if (!writer.HasPast && !WasJoining)
+        {
+            // The first node of a cluster keeps its jobs. But what was tried on it alone is no part of a replay.
+            HideEarlierEvents();
+        }
         else if (writer.HasPast && (_isStale || HasRunWithoutStore(digest)))
         {
             Skip(peer.EventTime);
@@ -234,7 +239,7 @@ internal sealed class ClusterReturn(
             "serf: The event store lacks events that this node may have handled, so missed events are not fetched");
     }
 
-    private void Leave(Instant now)
+    private void HideEarlierEvents()
     {
         eventState.LastStay = null;
         eventState.HasPast = false;
@@ -243,6 +248,11 @@ internal sealed class ClusterReturn(
         writer.LeaveCluster(_startPosition, _startTime);
         writer.Run(opened => opened.SetJoining(JoinHash));
         unsent.SkipEarlierAgents(_startPosition);
+    }
+
+    private void Leave(Instant now)
+    {
+        HideEarlierEvents();
         Node.Observer.OnClusterChanged(_startTime, now);
         if (_startPosition > 0)
         {
