@@ -87,7 +87,7 @@ internal sealed class JobJournalTarget : FuzzTarget
         new JobCompletion(ids[2], JobOutcome.Failed, 9, 1_800_000_000_000).Write(output);
         StoreRecord.End(start, output);
 
-        JobRecord.WriteTombstones(0, [7], output);
+        new Tombstones(0, [7], haveSucceeded: true).Write(output);
         return output.Written.ToArray();
     }
 }

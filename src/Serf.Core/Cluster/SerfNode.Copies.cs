@@ -60,20 +60,40 @@ internal sealed partial class SerfNode
     // A job would go with this node, whereas its sender can keep it, or take it to another agent.
     private EventRejection? RejectionOfOnlyCopy(ReadOnlySpan<byte> wireName)
     {
-        if (Options.Lifetime != NodeLifetime.Ephemeral || !HoldsOnlyCopy(Swim.Now))
+        if (Options.Lifetime != NodeLifetime.Ephemeral)
         {
             return null;
         }
 
-        if (!((IPartObserver)this).IsJob(new UserEvent(0, ByteString.Copy(wireName), null, coalesce: false)))
+        bool isAlone = HoldsOnlyCopy(Swim.Now);
+        if (!isAlone && wireName.IndexOf(EventFiles.TagName.Span) < 0)
         {
             return null;
         }
 
-        return new EventRejection(
-            EventRejectionKind.Overload,
-            "this node has not heard from its cluster yet: it is ephemeral, and takes no job while it reaches no "
-            + "other node with an event store");
+        UserEvent unsent = new(0, ByteString.Copy(wireName), null, coalesce: false);
+        if (!((IPartObserver)this).IsJob(unsent))
+        {
+            return null;
+        }
+
+        if (isAlone)
+        {
+            return new EventRejection(
+                EventRejectionKind.Overload,
+                "this node has not heard from its cluster yet: it is ephemeral, and takes no job while it reaches no "
+                + "other node with an event store");
+        }
+
+        if (unsent.Files is not null && JobCopies.LacksHolder(unsent))
+        {
+            return new EventRejection(
+                EventRejectionKind.Unfit,
+                "the files of the job would be only on this ephemeral node, because no node that it selects is up. "
+                + "Send it again later, or through a server");
+        }
+
+        return null;
     }
 
     // Only a member's own word counts. A cluster without stores sends no hellos, and must get no warning.

@@ -29,6 +29,11 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
     /// <summary>Runs before a confirmation is answered.</summary>
     public Action? OnConfirm { get; set; }
 
+    /// <summary>Gets what goes on once the jobs on their way have come.</summary>
+    public Action<Action> OnAwait { get; set; } = static next => next();
+
+    public List<EventId> TakenLate { get; } = [];
+
     public List<ByteString> NamesWithWaitingEvents { get; } = [];
 
     public RetryRequest LastRetry { get; private set; }
@@ -82,6 +87,12 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
     }
 
     public JobCompletion? FindEnd(EventId id) => Ends.TryGetValue(id, out JobCompletion end) ? end : null;
+
+    public bool WasTakenLate(EventId id) => TakenLate.Contains(id);
+
+    public void AwaitReceived(Action<string?> onCompleted) => OnAwait(() => onCompleted(null));
+
+    public void AwaitJob(EventId id, Action onCompleted, Instant now) => OnAwait(onCompleted);
 
     public bool MayBeOpen(EventId id) => false;
 

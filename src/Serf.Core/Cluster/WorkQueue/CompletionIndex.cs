@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Runtime.InteropServices;
 using Serf.Cluster.History;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
@@ -8,13 +9,13 @@ namespace Serf.Cluster.WorkQueue;
 
 /// <summary>
 /// The jobs that need no further run: a grow-only set of tombstones with 8 bytes each, in blocks of Lamport
-/// times. The latest jobs also have their completions here.
+/// times. Each says whether its job is known to have succeeded. The latest jobs also have their completions here.
 /// </summary>
 /// <param name="countMax">With more tombstones, the blocks that were begun first are forgotten.</param>
 internal sealed class CompletionIndex(long countMax)
 {
     /// <summary>
-    /// Jobs whose completions are in memory. Of older jobs, a node knows only that they ended.
+    /// Jobs whose completions are in memory. Of older jobs, a node has only the tombstones.
     /// </summary>
     public const int RecentJobCountMax = 32768;
 
@@ -30,7 +31,7 @@ internal sealed class CompletionIndex(long countMax)
     // A key is the time within its block, followed by the upper bits of the hash.
     private const int TimeBits = 10;
 
-    private readonly Dictionary<ulong, List<ulong>> _blocks = [];
+    private readonly Dictionary<ulong, Block> _blocks = [];
     private readonly Queue<ulong> _blockOrder = new();
 
     // The first completion of each job, and all those of the few jobs that have several. An array for each job would
@@ -72,7 +73,43 @@ internal sealed class CompletionIndex(long countMax)
     /// <summary>Whether a recent job was cancelled or has expired. A run may have succeeded all the same.</summary>
     public bool WasDropped(EventId id) => Array.Exists(CompletionsOf(id), static one => one.IsDrop);
 
-    public ulong[] KeysOf(ulong block) => _blocks.TryGetValue(block, out List<ulong>? keys) ? [.. keys] : [];
+    public ulong[] KeysOf(ulong block) => _blocks.TryGetValue(block, out Block? found) ? [.. found.Keys] : [];
+
+    /// <returns>Those of the successes, and then the others. So the mark of a freed key follows its job.</returns>
+    public List<Tombstones> TombstonesOf(ulong block)
+    {
+        Block found = _blocks.GetValueOrDefault(block) ?? new Block();
+        return
+        [
+            new(block, found.KeysWith(Block.Success), haveSucceeded: true),
+            new(block, found.KeysWith(Block.Unknown), haveSucceeded: false),
+        ];
+    }
+
+    /// <summary>Whether the job has a tombstone, and is known to have succeeded.</summary>
+    public bool HasSucceeded(EventId id) => _blocks.TryGetValue(BlockChecksums.BlockOf(id.Time), out Block? found)
+        && found.Keys.BinarySearch(KeyOf(id)) is >= 0 and int index && found.Outcomes[index] == Block.Success;
+
+    /// <returns>False if that is known, or if there is no such tombstone.</returns>
+    public bool MarkSucceeded(EventId id) => MarkSucceeded(BlockChecksums.BlockOf(id.Time), KeyOf(id));
+
+    /// <inheritdoc cref="MarkSucceeded(EventId)"/>
+    public bool MarkSucceeded(ulong block, ulong key)
+    {
+        if (!_blocks.TryGetValue(block, out Block? found))
+        {
+            return false;
+        }
+
+        int index = found.Keys.BinarySearch(key);
+        if (index < 0 || found.Outcomes[index] == Block.Success)
+        {
+            return false;
+        }
+
+        found.Outcomes[index] = Block.Success;
+        return true;
+    }
 
     /// <returns>False if the tombstone is known.</returns>
     public bool Add(EventId id) => Add(BlockChecksums.BlockOf(id.Time), KeyOf(id));
@@ -80,22 +117,23 @@ internal sealed class CompletionIndex(long countMax)
     /// <inheritdoc cref="Add(EventId)"/>
     public bool Add(ulong block, ulong key)
     {
-        if (!_blocks.TryGetValue(block, out List<ulong>? keys))
+        if (!_blocks.TryGetValue(block, out Block? found))
         {
             Trim();
-            keys = [];
-            _blocks.Add(block, keys);
+            found = new Block();
+            _blocks.Add(block, found);
             _blockOrder.Enqueue(block);
         }
 
         // Honest nodes send a few events with one Lamport time at most.
-        int index = keys.BinarySearch(key);
-        if (index >= 0 || keys.Count >= CompletionsPerBlockMax)
+        int index = found.Keys.BinarySearch(key);
+        if (index >= 0 || found.Keys.Count >= CompletionsPerBlockMax)
         {
             return false;
         }
 
-        keys.Insert(~index, key);
+        found.Keys.Insert(~index, key);
+        found.Outcomes.Insert(~index, Block.Unknown);
         Sums.Add(block, Mix(key));
         Count++;
         Trim();
@@ -111,7 +149,8 @@ internal sealed class CompletionIndex(long countMax)
         }
 
         ulong block = BlockChecksums.BlockOf(id.Time);
-        _blocks[block].Remove(KeyOf(id));
+        Block found = _blocks[block];
+        found.Remove(found.Keys.BinarySearch(KeyOf(id)), 1);
         Sums.Subtract(block, Mix(KeyOf(id)));
         Count--;
     }
@@ -119,11 +158,11 @@ internal sealed class CompletionIndex(long countMax)
     /// <summary>Forgets the tombstones of jobs before a Lamport time.</summary>
     public void RemoveBefore(ulong time)
     {
-        foreach ((ulong block, List<ulong> keys) in _blocks)
+        foreach ((ulong block, Block found) in _blocks)
         {
-            int count = keys.FindLastIndex(key => PartsOf(block, key).Time < time) + 1;
-            keys[..count].ForEach(key => Sums.Subtract(block, Mix(key)));
-            keys.RemoveRange(0, count);
+            int count = found.Keys.FindLastIndex(key => PartsOf(block, key).Time < time) + 1;
+            found.Keys[..count].ForEach(key => Sums.Subtract(block, Mix(key)));
+            found.Remove(0, count);
             Count -= count;
         }
 
@@ -135,7 +174,10 @@ internal sealed class CompletionIndex(long countMax)
         ? _several.GetValueOrDefault(id) ?? [new(id, first.Outcome, first.Node, first.At)]
         : [];
 
-    /// <returns>Null without a tombstone. The completion of an old job has no node, time or outcome.</returns>
+    /// <returns>
+    /// Null without a tombstone. The completion of an old job has no node or time, and its outcome is
+    /// <see cref="JobOutcome.Skipped"/> unless it is known to have succeeded.
+    /// </returns>
     public JobCompletion? Find(EventId id)
     {
         if (!Contains(id))
@@ -151,7 +193,7 @@ internal sealed class CompletionIndex(long countMax)
             }
         }
 
-        return new JobCompletion(id, JobOutcome.Skipped, Node: 0, At: 0);
+        return new JobCompletion(id, HasSucceeded(id) ? JobOutcome.Ok : JobOutcome.Skipped, Node: 0, At: 0);
     }
 
     /// <returns>False if the completion is known.</returns>
@@ -210,6 +252,18 @@ internal sealed class CompletionIndex(long countMax)
     /// <inheritdoc cref="MarkSucceededAtOnce"/>
     public bool HasSucceededAtOnce(EventId id) => _completions.GetValueOrDefault(id).IsAtOnce;
 
+    /// <summary>A worker has told of a run of the job, which had ended here by then.</summary>
+    public void MarkTakenLate(EventId id)
+    {
+        if (_completions.TryGetValue(id, out Ending first))
+        {
+            _completions[id] = first with { IsTakenLate = true };
+        }
+    }
+
+    /// <inheritdoc cref="MarkTakenLate"/>
+    public bool WasTakenLate(EventId id) => _completions.GetValueOrDefault(id).IsTakenLate;
+
     /// <summary>Visits the completions that are remembered in full.</summary>
     public void VisitRecent(Action<JobCompletion> visit)
     {
@@ -226,7 +280,9 @@ internal sealed class CompletionIndex(long countMax)
         ulong total = 0;
         foreach (ulong block in _blockOrder)
         {
-            Invariant.Holds(_blocks.TryGetValue(block, out List<ulong>? keys));
+            Invariant.Holds(_blocks.TryGetValue(block, out Block? found));
+            List<ulong> keys = found.Keys;
+            Invariant.Holds(found.Outcomes.Count == keys.Count);
             ulong sum = 0;
             for (int index = 0; index < keys.Count; index++)
             {
@@ -249,20 +305,54 @@ internal sealed class CompletionIndex(long countMax)
     private static ulong Mix(ulong key) => new EventId(1, key).Mixed;
 
     private bool Contains(ulong block, ulong key) =>
-        _blocks.TryGetValue(block, out List<ulong>? keys) && keys.BinarySearch(key) >= 0;
+        _blocks.TryGetValue(block, out Block? found) && found.Keys.BinarySearch(key) >= 0;
 
     private void Trim()
     {
         while (_blockOrder.Count > 1 && (Count > countMax || _blockOrder.Count > BlockCountMax))
         {
             ulong block = _blockOrder.Dequeue();
-            _blocks.Remove(block, out List<ulong>? keys);
-            Count -= keys!.Count;
+            _blocks.Remove(block, out Block? oldest);
+            Count -= oldest!.Keys.Count;
             Sums.Subtract(block, Sums.SumOf(block));
             Floor = Math.Max(Floor, block + 1);
         }
     }
 
     private readonly record struct Ending(
-        JobOutcome Outcome, uint Node, long At, bool IsWitnessed = false, bool IsAtOnce = false);
+        JobOutcome Outcome, uint Node, long At, bool IsWitnessed = false, bool IsAtOnce = false,
+        bool IsTakenLate = false);
+
+    private sealed class Block
+    {
+        public const byte Unknown = 0;
+        public const byte Success = 1;
+
+        /// <summary>In ascending order.</summary>
+        public List<ulong> Keys { get; } = [];
+
+        /// <summary>One for each key.</summary>
+        public List<byte> Outcomes { get; } = [];
+
+        public ulong[] KeysWith(byte outcome)
+        {
+            ulong[] keys = new ulong[CollectionsMarshal.AsSpan(Outcomes).Count(outcome)];
+            int count = 0;
+            for (int index = 0; index < Keys.Count; index++)
+            {
+                if (Outcomes[index] == outcome)
+                {
+                    keys[count++] = Keys[index];
+                }
+            }
+
+            return keys;
+        }
+
+        public void Remove(int index, int count)
+        {
+            Keys.RemoveRange(index, count);
+            Outcomes.RemoveRange(index, count);
+        }
+    }
 }

@@ -199,16 +199,10 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, Unhandl
                 table.SetState(known, JobState.Read(ref parts));
                 break;
             case JobRecordKind.Tombstones:
-                ulong[] keys = JobRecord.ReadTombstones(record.Body, out ulong block);
-                table.End(block, keys);
+                table.End(Tombstones.Read(record.Body));
                 break;
             case JobRecordKind.Completion when JobCompletion.Read(ref parts) is { } completion && !parts.IsDamaged:
-                table.Completions.Remember(completion);
-                if (completion.IsFinal)
-                {
-                    table.End(completion);
-                }
-
+                Load(completion);
                 break;
             case JobRecordKind.Retime:
                 table.Retime(JobCompletion.ReadId(ref parts), parts.Number(Limits.LamportTimeMax - 1));
@@ -219,6 +213,20 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, Unhandl
             case JobRecordKind.MarkSupport when record.Body is [<= (byte)MarkSupport.Full and byte support]:
                 Progress.MarkSupport = (MarkSupport)support;
                 break;
+        }
+    }
+
+    private void Load(JobCompletion completion)
+    {
+        // A completion without a node stands for a tombstone.
+        if (completion.Node != 0)
+        {
+            table.Completions.Remember(completion);
+        }
+
+        if (completion.IsFinal)
+        {
+            table.End(completion);
         }
     }
 

@@ -1,6 +1,5 @@
 using System;
 using Serf.Cluster.Store.Format;
-using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
 
 namespace Serf.Cluster.WorkQueue;
@@ -61,37 +60,6 @@ internal readonly record struct JobRecord(UserEvent Event, long AcceptedAt, JobS
             Position = position,
         };
         return new JobRecord(userEvent, acceptedAt, state);
-    }
-
-    /// <summary>Writes tombstones of one block, in as many records as they need.</summary>
-    public static void WriteTombstones(ulong block, ReadOnlySpan<ulong> keys, ByteBuffer output)
-    {
-        while (!keys.IsEmpty)
-        {
-            int start = StoreRecord.Begin((byte)JobRecordKind.Tombstones, output);
-            Varint.Write(block, output);
-            int count = Math.Min(keys.Length, 4 * BlockChecksums.BlockSize);
-            foreach (ulong key in keys[..count])
-            {
-                Varint.WriteFixed(key, sizeof(ulong), output);
-            }
-
-            StoreRecord.End(start, output);
-            keys = keys[count..];
-        }
-    }
-
-    public static ulong[] ReadTombstones(ReadOnlySpan<byte> body, out ulong block)
-    {
-        VarintReader parts = new(body);
-        block = parts.Number(BlockChecksums.BlockOf(Limits.LamportTimeMax - 1));
-        ulong[] keys = new ulong[parts.Rest.Length / sizeof(ulong)];
-        for (int index = 0; index < keys.Length; index++)
-        {
-            keys[index] = parts.Fixed(sizeof(ulong));
-        }
-
-        return keys;
     }
 
     /// <param name="isForPeer">Leaves out the position in this node's event store.</param>

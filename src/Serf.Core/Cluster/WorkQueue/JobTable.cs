@@ -212,9 +212,15 @@ internal sealed partial class JobTable(long room)
     public Job? End(JobCompletion completion)
     {
         Job? job = Find(completion.Id);
-        if (Completions.Add(completion.Id))
+        bool isNew = Completions.Add(completion.Id);
+        bool isNewSuccess = completion.Outcome == JobOutcome.Ok && Completions.MarkSucceeded(completion.Id);
+        if (isNew || isNewSuccess)
         {
             Journal?.Write(completion);
+        }
+
+        if (isNew)
+        {
             _keys?.AddEnded(completion.Id, job);
         }
 
@@ -242,7 +248,8 @@ internal sealed partial class JobTable(long room)
         EventId mark = CompletionIndex.FreeMarkOf(id);
         if (Completions.Contains(id) && Completions.Add(mark))
         {
-            Journal?.Write(BlockChecksums.BlockOf(mark.Time), [CompletionIndex.KeyOf(mark)]);
+            Journal?.Write(
+                new Tombstones(BlockChecksums.BlockOf(mark.Time), [CompletionIndex.KeyOf(mark)], haveSucceeded: false));
         }
 
         _keys?.AddFreed(id);
@@ -254,14 +261,18 @@ internal sealed partial class JobTable(long room)
 
     /// <summary>Records tombstones of one block.</summary>
     /// <returns>The jobs that were open.</returns>
-    public List<Job> End(ulong block, ulong[] keys)
+    public List<Job> End(Tombstones tombstones)
     {
-        ulong[] added = Array.FindAll(keys, key => Completions.Add(block, key));
+        ulong block = tombstones.Block;
+        ulong[] added = Array.FindAll(tombstones.Keys, key => Completions.Add(block, key));
+        ulong[] changed = tombstones.HaveSucceeded
+            ? Array.FindAll(tombstones.Keys, key => Completions.MarkSucceeded(block, key))
+            : added;
         List<Job> ended = added.Length == 0 ? [] : JobsOf(block, static _ => true);
         ended.RemoveAll(job => !Completions.Contains(job.Id));
         ended.ForEach(Unlink);
         _keys?.AddEnded(block, added);
-        Journal?.Write(block, added);
+        Journal?.Write(new Tombstones(block, changed, tombstones.HaveSucceeded));
         return ended;
     }
 
@@ -270,10 +281,15 @@ internal sealed partial class JobTable(long room)
     {
         EventId sent = stored with { Time = time };
         Journal?.WriteRetime(stored, time);
-        if (Completions.Contains(stored))
+        if (Completions.Contains(stored) && sent != stored)
         {
-            Completions.Remove(stored);
             Completions.Add(sent);
+            if (Completions.HasSucceeded(stored))
+            {
+                Completions.MarkSucceeded(sent);
+            }
+
+            Completions.Remove(stored);
             _keys?.RetimeEnded(stored, time);
         }
 

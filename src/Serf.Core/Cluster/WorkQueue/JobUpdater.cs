@@ -23,7 +23,7 @@ internal sealed class JobUpdater(
 
     private readonly ByteBuffer _unwritten = new();
 
-    // Jobs whose tombstones have come before their completions. Only a completion says whether a job has succeeded.
+    // Jobs whose tombstones have come before their completions, which count for the rate of their queues.
     private readonly Dictionary<EventId, JobQueue> _awaitingCompletion = [];
 
     // Failed states that have come before their jobs. One that is forgotten comes again when tables are compared.
@@ -76,6 +76,10 @@ internal sealed class JobUpdater(
         {
             KeepEarlyFailure(update.Id, update.State);
             Record(update.State.FailureCompletion(update.Id));
+        }
+        else if (update.State.Phase == JobPhase.Running)
+        {
+            table.Completions.MarkTakenLate(update.Id);
         }
     }
 
@@ -130,9 +134,9 @@ internal sealed class JobUpdater(
         return isNew;
     }
 
-    public void Apply(ulong block, ulong[] keys, Instant now)
+    public void Apply(Tombstones tombstones, Instant now)
     {
-        foreach (Job job in table.End(block, keys))
+        foreach (Job job in table.End(tombstones))
         {
             if (_awaitingCompletion.Count >= CompletionIndex.RecentJobCountMax)
             {

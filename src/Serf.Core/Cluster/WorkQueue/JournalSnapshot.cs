@@ -14,7 +14,7 @@ internal sealed class JournalSnapshot
     private const int PieceSize = 64 * 1024;
 
     private readonly byte[] _head;
-    private readonly List<(ulong Block, ulong[] Keys)> _tombstones;
+    private readonly List<Tombstones> _tombstones = [];
     private readonly List<(PackedEvent Event, JobState State)> _jobs;
     private readonly List<WaitingEvent> _copies = [];
 
@@ -22,7 +22,11 @@ internal sealed class JournalSnapshot
     public JournalSnapshot(ReadOnlySpan<byte> head, JobTable table)
     {
         _head = head.ToArray();
-        _tombstones = [.. table.Completions.Blocks.Select(block => (block, table.Completions.KeysOf(block)))];
+        foreach (ulong block in table.Completions.Blocks)
+        {
+            _tombstones.AddRange(table.Completions.TombstonesOf(block));
+        }
+
         _jobs = new(table.Queues.Sum(static queue => queue.Count));
         foreach (JobQueue queue in table.Queues)
         {
@@ -65,7 +69,7 @@ internal sealed class JournalSnapshot
     {
         if (index < _tombstones.Count)
         {
-            JobRecord.WriteTombstones(_tombstones[index].Block, _tombstones[index].Keys, output);
+            _tombstones[index].Write(output);
             return;
         }
 

@@ -88,6 +88,13 @@ internal sealed class KeyedSender(
         return target.WithNodes(nodes).AddTo(EventTarget.NameIn(wireName));
     }
 
+    // The header Idempotency-Key is specified with quotes, and most clients leave them out.
+    private static byte[] OtherSpellingOf(ReadOnlySpan<byte> key) =>
+        key is [(byte)'"', .. ReadOnlySpan<byte> bare, (byte)'"'] ? [.. bare] : [(byte)'"', .. key, (byte)'"'];
+
+    private static EventId? LatestOf(EventId? one, EventId? other) =>
+        one is null || other?.Time > one.Value.Time ? other : one;
+
     private void Decide(Call call, Instant now)
     {
         EventOrder order = call.Order;
@@ -105,21 +112,10 @@ internal sealed class KeyedSender(
         }
 
         // A repeat needs no room, so it is answered before anything can refuse it.
-        ByteString keyed = KeyMark.AddTo(order.WireName.Span, order.Key.Span, order.Payload);
-        ByteString undelayed = unsent.IsDelayed
-            ? KeyMark.AddTo(KeyMark.WithoutDelay(order.WireName.Span), order.Key.Span, order.Payload)
-            : keyed;
-        EventId? known = table.Keys.Find(keyed, order.Payload, unsent.IsDelayed ? undelayed : default);
-        if (known is { } holder && !table.Keys.HasFreedKey(holder))
+        Spelling own = new(order, order.Key.Span, unsent.IsDelayed, table.Keys);
+        Spelling other = new(order, OtherSpellingOf(order.Key.Span), unsent.IsDelayed, table.Keys);
+        if (TryRepeat(call, own) || TryRepeat(call, other))
         {
-            ConfirmRepeat(holder, call.OnCompleted);
-            return;
-        }
-
-        if (_unwritten.TryGetValue(undelayed, out List<Action<EventReceipt, EventRejection?>>? repeats))
-        {
-            repeats.Add(call.OnCompleted);
-            _repeatCount++;
             return;
         }
 
@@ -129,14 +125,33 @@ internal sealed class KeyedSender(
             return;
         }
 
-        if (known is { } dropped && call.Surveyed != dropped)
+        if (LatestOf(own.Job, other.Job) is { } dropped && call.Surveyed != dropped)
         {
             TakeOverKey(call, dropped, unsent.Name, now);
             return;
         }
 
-        _unwritten.Add(undelayed, []);
-        events.SendKeyed(order, keyed, (id, error) => End(undelayed, id, error, call.OnCompleted), now);
+        _unwritten.Add(own.Undelayed, []);
+        events.SendKeyed(order, own.Name, (id, error) => End(own.Undelayed, id, error, call.OnCompleted), now);
+    }
+
+    /// <returns>False unless a job holds the key, or is about to.</returns>
+    private bool TryRepeat(Call call, Spelling key)
+    {
+        if (key.Job is { } holder && !table.Keys.HasFreedKey(holder))
+        {
+            ConfirmRepeat(holder, call.OnCompleted);
+            return true;
+        }
+
+        if (_unwritten.TryGetValue(key.Undelayed, out List<Action<EventReceipt, EventRejection?>>? repeats))
+        {
+            repeats.Add(call.OnCompleted);
+            _repeatCount++;
+            return true;
+        }
+
+        return false;
     }
 
     // A cancel does not stop a run that has begun, and two jobs with one key must not run side by side.
@@ -272,6 +287,26 @@ internal sealed class KeyedSender(
         _repeatCount -= repeats!.Count;
         onCompleted(new EventReceipt(id), rejection);
         repeats.ForEach(repeat => AnswerRepeat(id, rejection, repeat));
+    }
+
+    /// <summary>An order with one way to write its key. A job has its sender's, which all releases find.</summary>
+    private sealed class Spelling
+    {
+        public Spelling(in EventOrder order, ReadOnlySpan<byte> key, bool isDelayed, KeyIndex index)
+        {
+            Name = KeyMark.AddTo(order.WireName.Span, key, order.Payload);
+            Undelayed = isDelayed ? KeyMark.AddTo(KeyMark.WithoutDelay(order.WireName.Span), key, order.Payload) : Name;
+            Job = index.Find(Name, order.Payload, isDelayed ? Undelayed : default);
+        }
+
+        /// <summary>The name on the wire, with its <see cref="KeyMark"/>.</summary>
+        public ByteString Name { get; }
+
+        /// <summary>The same without the delay.</summary>
+        public ByteString Undelayed { get; }
+
+        /// <summary>The job that holds the key, or the last one that has freed it; null for none.</summary>
+        public EventId? Job { get; }
     }
 
     /// <param name="Until">It is postponed no longer than this.</param>

@@ -17,7 +17,7 @@ internal sealed record JobEnd(EventId Id, string State, string Node, long At)
     {
         if (completion.Node == 0)
         {
-            return new JobEnd(completion.Id, "ended", "", 0);
+            return new JobEnd(completion.Id, completion.Outcome == JobOutcome.Ok ? "succeeded" : "ended", "", 0);
         }
 
         string node = $"{completion.Node:x8}";

@@ -10,10 +10,13 @@ namespace Serf.Rpc.Server;
 /// node's thread, and exceed the updates that a node keeps for its members, which would then run the oldest jobs.
 /// </summary>
 /// <param name="phase">A job that has left it by its turn is left alone.</param>
-internal sealed class BacklogCancellation(IClientAgent agent, List<EventId> ids, JobPhase phase)
+/// <param name="missing">Null, or why the list may lack jobs.</param>
+internal sealed class BacklogCancellation(IClientAgent agent, List<EventId> ids, JobPhase phase, string? missing)
 {
     public const int BatchCountMax = 4096;
 
+    // The cancelled jobs that a worker could have taken.
+    private readonly List<EventId> _open = [];
     private int _next;
 
     public int CancelledCount { get; private set; }
@@ -25,7 +28,19 @@ internal sealed class BacklogCancellation(IClientAgent agent, List<EventId> ids,
     public string? Error { get; private set; }
 
     /// <summary>Null, or what the first unconfirmed batch has lacked.</summary>
-    public string? Missing { get; private set; }
+    public string? Missing { get; private set; } = missing;
+
+    /// <summary>Counts the cancelled jobs that a worker has taken before it heard of that.</summary>
+    public int CountTakenLate()
+    {
+        int count = 0;
+        foreach (EventId id in _open)
+        {
+            count += agent.Jobs.WasTakenLate(id) ? 1 : 0;
+        }
+
+        return count;
+    }
 
     /// <param name="onCompleted">Runs after the last batch, which the caller must confirm.</param>
     public void Run(Action onCompleted)
@@ -44,9 +59,9 @@ internal sealed class BacklogCancellation(IClientAgent agent, List<EventId> ids,
 
         // A full disk or a silent member must not keep the queue from being emptied.
         agent.Jobs.Confirm(
-            missing =>
+            lack =>
             {
-                Missing ??= missing;
+                Missing ??= lack;
                 Run(onCompleted);
             },
             agent.Clock);
@@ -64,6 +79,10 @@ internal sealed class BacklogCancellation(IClientAgent agent, List<EventId> ids,
         {
             CancelledCount++;
             DelayedCount += job.IsDelayed ? 1 : 0;
+            if (job is { IsDelayed: false, Phase: JobPhase.Waiting })
+            {
+                _open.Add(id);
+            }
         }
         else if (CancelledCount > 0)
         {

@@ -43,6 +43,11 @@ internal interface IClientSession
     /// <returns>True if an answer is still to come. The session closes the connection after it.</returns>
     bool EndInput() => false;
 
+    /// <summary>The connection closes after this call, so it is the last chance for an answer.</summary>
+    void AgentStopping()
+    {
+    }
+
     /// <summary>Ends the session, because its connection is closed.</summary>
     void Closed();
 }

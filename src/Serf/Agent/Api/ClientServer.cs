@@ -224,7 +224,12 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
 
     private void CloseConnections(Predicate<ClientConnection> isMeant)
     {
-        new List<ClientConnection>(_connections).FindAll(isMeant).ForEach(static connection => connection.Close());
+        foreach (ClientConnection connection in new List<ClientConnection>(_connections).FindAll(isMeant))
+        {
+            connection.Session.AgentStopping();
+            connection.Close();
+        }
+
         ReleaseEnded();
     }
 

@@ -82,6 +82,22 @@ public sealed class JobFateTests
         Assert.True(_world.Now - start < TimeSpan.FromSeconds(10));
     }
 
+    [Fact]
+    public void A_success_outlives_its_worker_and_all_who_have_heard_of_it()
+    {
+        EventId id = Run(RunOutcome.Success);
+        _world.Kill(_worker);
+        SerfHost added = Join("new", RunState.Unknown, _sender);
+        _world.Run(12);
+        _world.Kill(_sender);
+        _world.Run(60);
+
+        EventOutcome outcome = Wait(added, id);
+
+        Assert.Equal(new JobFate(JobFate.Succeeded, JobFate.UnknownWorker), outcome.Fate);
+        Assert.Equal(OutcomeVerdict.Success, outcome.Verdict);
+    }
+
     [Theory]
     [InlineData(JobFate.Cancelled)]
     [InlineData(JobFate.Expired)]
@@ -131,12 +147,12 @@ public sealed class JobFateTests
         Assert.Equal((OutcomeVerdict.Success, 1), (outcome.Verdict, outcome.CountedCount));
     }
 
-    private SerfHost Join(string name, RunState state)
+    private SerfHost Join(string name, RunState state, SerfHost? peer = null)
     {
         SerfHost host = _world.Add(name, ClusterWorld.Plain, store: new MemoryDirectory());
         host.Serf.ConfigureJobs([], 1, _world.Now);
         host.Runs = new Book(state);
-        host.Join([_worker]);
+        host.Join([peer ?? _worker]);
         return host;
     }
 

@@ -91,7 +91,7 @@ public sealed class RestartAllocationTests
         using ByteBuffer records = new();
         for (ulong time = 1; time <= EventCount; time++)
         {
-            JobRecord.WriteTombstones(time / 1024, [CompletionIndex.KeyOf(new EventId(time, 0))], records);
+            new Tombstones(time / 1024, [CompletionIndex.KeyOf(new EventId(time, 0))], haveSucceeded: true).Write(records);
             int start = StoreRecord.Begin(kind: 99, records);
             records.Write(Enumerable.Repeat((byte)'x', time % 100 == 0 ? StoreRecord.BodySizeMax - 1 : 4999).ToArray());
             StoreRecord.End(start, records);

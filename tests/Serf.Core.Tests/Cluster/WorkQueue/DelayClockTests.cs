@@ -29,6 +29,7 @@ public sealed class DelayClockTests
         _mail.Sender.ClockError = 0;
 
         Assert.StartsWith($"{EventRejection.UndelayablePrefix}this node's clock is {text} those", rejection?.Text);
+        Assert.Equal(EventRejectionKind.Unfit, rejection?.Kind);
         _mail.AssertPunctual(_mail.Send(20));
         Assert.Single(_mail.Runs);
     }

@@ -15,8 +15,6 @@ namespace Serf.Core.Tests.Cluster.WorkQueue;
 [Trait("Category", "Long")]
 public sealed class JobFilesTests
 {
-    private const string Warning = "its files stay only on this node, because no other live member may hold a copy";
-
     private readonly DelayScenario _mail = new();
 
     private long VisitCount => _mail.Cluster.Agents.Sum(static one => one.Host.Serf.JobCopies.VisitCount);
@@ -172,7 +170,7 @@ public sealed class JobFilesTests
     }
 
     [Fact]
-    public void The_sender_warns_without_a_holder_and_a_later_member_becomes_one()
+    public void A_server_holds_them_alone_until_another_one_joins()
     {
         _mail.Worker.Lifetime = NodeLifetime.Ephemeral;
         _mail.Third.Lifetime = NodeLifetime.Ephemeral;
@@ -183,8 +181,38 @@ public sealed class JobFilesTests
         _mail.Cluster.Start(later);
         _mail.Run(20);
 
-        Assert.EndsWith(Warning, job.Receipt.Warning, StringComparison.Ordinal);
+        Assert.Null(job.Receipt.Warning);
         Assert.Equal((false, true), (_mail.Worker.Files.Has(files.Id), later.Files.HasWhole(files)));
+    }
+
+    [Fact]
+    public void Without_a_server_the_files_outlive_their_ephemeral_sender()
+    {
+        _mail.Cluster.Machines.ForEach(static machine => machine.Lifetime = NodeLifetime.Ephemeral);
+        SentFiles files = SendWithoutWorker(out SentJob job);
+        _mail.Run(2);
+
+        _mail.Sender.IsRetired = true;
+        _mail.Sender.Agent!.Kill(isPowerLost: true);
+
+        AssertRunsWithFiles(job, files);
+    }
+
+    [Theory]
+    [InlineData(NodeLifetime.Ephemeral, EventRejectionKind.Unfit)]
+    [InlineData(NodeLifetime.Lasting, null)]
+    internal void Only_an_ephemeral_sender_refuses_files_that_no_live_node_may_hold(
+        NodeLifetime lifetime, EventRejectionKind? kind)
+    {
+        _mail.Sender.Lifetime = lifetime;
+        _mail.Worker.Lifetime = NodeLifetime.Lasting;
+        _mail.Form();
+        _mail.Worker.Agent!.Kill(isPowerLost: false);
+        _mail.Run(30);
+
+        SentJob job = _mail.TrySend(_mail.Order(With(Upload(1000), Target(500, _mail.Worker))));
+
+        Assert.Equal(kind, job.Rejection?.Kind);
     }
 
     [Theory]

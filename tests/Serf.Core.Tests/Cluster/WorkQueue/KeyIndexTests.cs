@@ -66,7 +66,7 @@ public sealed class KeyIndexTests
             Assert.Null(copy.Keys.Find(NameOf(1), payload: null));
         }
 
-        copy.End(block: 0, _table.Completions.KeysOf(0));
+        _table.Completions.TombstonesOf(0).ForEach(part => copy.End(part));
 
         EventId[] found = [.. Enumerable.Range(1, 3).Select(key => copy.Keys.Find(NameOf(key), payload: null)!.Value)];
         Assert.Equal([IdOf(1, 5), IdOf(2, 6), IdOf(3, 8)], found);

@@ -41,6 +41,22 @@ public sealed class KeyedSenderTests
         Assert.Single(_worker.Delivered.OfType<UserEvent>());
     }
 
+    [Theory]
+    [InlineData("a", "\"a\"")]
+    [InlineData("\"a\"", "a")]
+    public void A_key_is_the_same_with_quotes_and_is_stored_as_release_1_24_stores_it(string key, string other)
+    {
+        List<Answer> first = Begin(_sender, Order(key));
+        List<Answer> duringWrite = Begin(_sender, Order(other));
+        _world.Run(1);
+
+        EventReceipt repeat = first.Single().Receipt with { IsRepeat = true };
+        Assert.Equal((repeat, repeat), (duringWrite.Single().Receipt, Send(_worker, Order(other))));
+        Assert.Equal(
+            KeyMark.AddTo(_queue.Span, Order(key).Key.Span, Order(key).Payload),
+            Assert.Single(_worker.Delivered.OfType<UserEvent>()).WireName);
+    }
+
     // An agent that is killed between the write and the sync leaves the job only in the cache of its machine.
     [Fact]
     public void A_repeat_is_confirmed_only_after_a_sync()

@@ -267,8 +267,7 @@ internal ref struct HttpHead
 
     private HttpError? TakeKey(ReadOnlySpan<byte> value)
     {
-        // The header's specification puts the key in quotes, and most clients do not.
-        Key = value is [(byte)'"', .. ReadOnlySpan<byte> quoted, (byte)'"'] ? quoted : value;
+        Key = value;
         KeyCount++;
         return null;
     }

@@ -80,6 +80,8 @@ internal sealed class HttpParameters
     /// <summary>Whether a parameter that has not been consumed is present, with or without a value.</summary>
     public bool Has(string name) => _left.Exists(parameter => parameter.Key == name);
 
+    public bool HasEmpty(string name) => _left.Exists(parameter => parameter.Key == name && parameter.Value.IsEmpty);
+
     /// <summary>All values of a parameter that may be repeated.</summary>
     public List<ByteString> TakeAll(string name)
     {

@@ -157,6 +157,19 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
         return _feed is not null;
     }
 
+    public void AgentStopping()
+    {
+        _keepsOpen = false;
+        if (_feed is not null)
+        {
+            _feed.AgentStopping();
+        }
+        else if (_turn.IsQueued)
+        {
+            Reject(new HttpError(503, "the agent stops, so this request has done nothing"));
+        }
+    }
+
     public void Closed()
     {
         if (!_isClosed)
@@ -480,6 +493,11 @@ internal interface IHttpFeed
 
     /// <summary>A member has changed. Called for those in <see cref="Endpoints.EventFeeds.Others"/>.</summary>
     void MembersChanged()
+    {
+    }
+
+    /// <summary>The connection closes after this call, so it is the last chance for an answer.</summary>
+    void AgentStopping()
     {
     }
 

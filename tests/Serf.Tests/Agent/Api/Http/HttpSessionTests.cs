@@ -239,14 +239,14 @@ public sealed class HttpSessionTests
     }
 
     [Theory]
-    [InlineData("order-17", "order-17")]
-    [InlineData("\"order-17\"", "order-17")]
-    [InlineData("\"", "\"")]
-    public void The_quotes_around_a_key_are_no_part_of_it(string header, string key)
+    [InlineData("order-17")]
+    [InlineData("\"order-17\"")]
+    [InlineData("\"")]
+    public void A_key_reaches_the_node_as_it_is_written(string key)
     {
         HttpFixture bed = new();
 
-        Assert.Equal(200, bed.Get("/v1/event/a", $"Idempotency-Key: {header}\n", "POST").Status);
+        Assert.Equal(200, bed.Get("/v1/event/a", $"Idempotency-Key: {key}\n", "POST").Status);
 
         Assert.Equal(key, bed.Agent.LastEvent.Key.ToString());
     }

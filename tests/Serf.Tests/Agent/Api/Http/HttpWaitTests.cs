@@ -41,6 +41,58 @@ public sealed class HttpWaitTests
         Assert.Equal(("done", status == "200"), ((string?)lines[^1]["kind"], (bool)lines[^1]["success"]!));
     }
 
+    [Theory]
+    [InlineData("POST /v1/event/a?wait=5m", "", "424")]
+    [InlineData("POST /v1/event/a?wait=5m", "Idempotency-Key: k\n", "503")]
+    [InlineData("POST /v1/event/a?wait=5m&output=true", "", "200")]
+    [InlineData($"POST /v1/events/{Id}/retry?wait=5m", "", "424")]
+    [InlineData($"GET /v1/events/{Id}?wait=5m", "", "503")]
+    public void A_stopping_agent_answers_a_wait_and_with_a_5xx_only_if_it_is_safe_to_repeat(
+        string request, string header, string status)
+    {
+        HttpFixture bed = new();
+        string answer = bed.Send($"{request} HTTP/1.0\n{header}\n");
+
+        bed.Session.AgentStopping();
+
+        answer += bed.Take();
+        JsonNode last = JsonNode.Parse(answer.TrimEnd().Split('\n')[^1])!;
+        Assert.Equal(status, answer[9..12]);
+        Assert.Contains($"stops before the result of {Id}", (string)last["error"]!, StringComparison.Ordinal);
+        Assert.Equal(status == "503" ? null : false, (bool?)last["success"]);
+    }
+
+    [Theory]
+    [InlineData("POST", "/v1/event/a?wait=")]
+    [InlineData("GET", $"/v1/events/{Id}?wait=")]
+    public void An_empty_wait_is_refused(string method, string path)
+    {
+        HttpFixture bed = new();
+
+        Assert.Equal(400, bed.Get(path, "", method).Status);
+        Assert.Empty(bed.Agent.Calls);
+    }
+
+    [Fact]
+    public void A_node_that_cannot_take_a_job_as_things_are_lets_its_sender_repeat_it()
+    {
+        HttpFixture bed = new();
+        (bed.Agent.Refusal, bed.Agent.RefusalKind) = ("no", EventRejectionKind.Unfit);
+
+        Assert.Equal(503, bed.Get("/v1/event/a?delay=1h", "", "POST").Status);
+    }
+
+    [Fact]
+    public void A_large_payload_for_a_name_that_is_no_queue_is_told_so()
+    {
+        HttpFixture bed = new();
+        bed.Agent.Refusal = "user event exceeds configured limit of 512 bytes before encoding";
+
+        string answer = bed.Send($"POST /v1/event/qq HTTP/1.0\nContent-Length: 10000\n\n{new string('x', 10_000)}");
+
+        Assert.Contains("\\\"qq\\\" is no queue", answer + bed.Take(), StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_client_that_may_be_gone_is_probed_before_the_answer()
     {
@@ -67,6 +119,7 @@ public sealed class HttpWaitTests
 
     [Theory]
     [InlineData("Idempotency-Key:\n", null, 409)]
+    [InlineData("Idempotency-Key: \"\"\n", null, 409)]
     [InlineData("Idempotency-Key: a\nIdempotency-Key: b\n", null, 409)]
     [InlineData("Idempotency-Key: a\n", "no route to host", 503)]
     public void A_key_that_would_not_hold_reaches_no_node(string headers, string? notReadyReason, int status)

@@ -77,7 +77,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         Expectation? counts = null;
         Signature? signature = null;
         long? tail = null;
-        HttpError? error = request.Parameters.Take("wait", ref wait)
+        HttpError? error = TakeWait(request.Parameters, ref wait)
             ?? (isRetry ? TakeSignature(request.Parameters, out signature) : null)
             ?? TakeCounts(request.Parameters, out counts)
             ?? TakeOutput(request.Parameters, out tail)
@@ -130,7 +130,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             ?? parameters.Take("coalesce", ref coalesce)
             ?? parameters.Take("expires", ref expires)
             ?? TakeDelay(parameters, out delay)
-            ?? parameters.Take("wait", ref wait)
+            ?? TakeWait(parameters, ref wait)
             ?? TakeCounts(parameters, out counts)
             ?? TakeOutput(parameters, out tail)
             ?? (parameters.Has("key") ? new HttpError(400, "send the key in the header Idempotency-Key") : null)
@@ -174,7 +174,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         RunFeed? feed = order.IsAwaited
             ? new(request.Session, agent, feeds, wait, counts)
             {
-                IsNew = true, Tail = tail, Access = request.Results, Named = nodes,
+                IsNew = true, HasKey = !order.Key.IsEmpty, Tail = tail, Access = request.Results, Named = nodes,
             }
             : null;
         Publish(request, order, feed);
@@ -242,7 +242,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         {
             if (rejection is not null)
             {
-                request.Session.Reject(HttpError.Of(rejection));
+                request.Session.Reject(HttpError.Of(WithAdvice(rejection, order)));
                 return;
             }
 
@@ -260,6 +260,19 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         });
     }
 
+    // No limit of events can be raised so far, so its sender has meant a job.
+    private EventRejection WithAdvice(EventRejection rejection, EventRequest order)
+    {
+        if (order.Payload?.Length > Limits.UserEventSizeMax && RpcErrors.NamesEventSizeLimit(rejection.Text)
+            && EventTarget.NameIn(order.Name) is { } name && !agent.Jobs.IsQueue(name))
+        {
+            string advice = $". Only a job may be so large, and {GoText.Quote(name.ToString())} is no queue";
+            return rejection with { Text = rejection.Text + advice };
+        }
+
+        return rejection;
+    }
+
     // A variable that is not set must not turn the protection off.
     private static HttpError? RefusalOfKey(HttpRequest request)
     {
@@ -268,7 +281,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             return HttpError.Of(EventRejection.OfKey("the header Idempotency-Key comes twice"));
         }
 
-        if (request.KeyCount == 1 && request.Key.IsEmpty)
+        if (request.KeyCount == 1 && request.Key.Span is [] or [(byte)'"', (byte)'"'])
         {
             return HttpError.Of(EventRejection.OfKey("the header Idempotency-Key is empty"));
         }
@@ -341,6 +354,12 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
 
         return JobDelay.ErrorOf(delay) is { } reason ? new HttpError(400, reason) : null;
     }
+
+    // A variable that is not set must not bring status 200 without a verdict.
+    private static HttpError? TakeWait(HttpParameters parameters, ref TimeSpan wait) =>
+        parameters.HasEmpty("wait")
+            ? new HttpError(400, "wait must be a time such as 30s")
+            : parameters.Take("wait", ref wait);
 
     /// <param name="expectation">Null if the client wants no summary.</param>
     private static HttpError? TakeCounts(HttpParameters parameters, out Expectation? expectation)

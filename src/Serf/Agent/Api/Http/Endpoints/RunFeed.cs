@@ -53,6 +53,9 @@ internal sealed class RunFeed(
     /// <summary>The event was sent for this request.</summary>
     public bool IsNew { get; init; }
 
+    /// <summary>The event has a key, so its request may be repeated.</summary>
+    public bool HasKey { get; init; }
+
     /// <summary>The nodes that the request has named, which count even without a handler.</summary>
     public IReadOnlyList<ByteString> Named
     {
@@ -123,10 +126,7 @@ internal sealed class RunFeed(
 
         if (rejection is not null && IsNew)
         {
-            using JsonWriter json = new();
-            json.BeginObject().Text("kind"u8, RpcNames.Done).Key("success"u8).Bool(false);
-            json.Text("error"u8, "it was sent, but cannot be waited for: " + rejection);
-            Reply(NoSuccessStatus, first + json.EndObject() + "\n");
+            Reply(NoSuccessStatus, first + Undecided("it was sent, but cannot be waited for: " + rejection));
         }
         else if (rejection is not null)
         {
@@ -220,10 +220,45 @@ internal sealed class RunFeed(
         }
     }
 
+    public void AgentStopping()
+    {
+        // A whole answer has its verdict already, and a request whose event is still looked up has no ID.
+        if (_isOver || _isWhole || _id == default)
+        {
+            return;
+        }
+
+        agent.AbandonRecords(this);
+        string reason = $"the agent stops before the result of {_id}, which may still succeed";
+        if (IsStreaming)
+        {
+            Release();
+            session.Send(Encoding.UTF8.GetBytes(Undecided(reason)));
+            session.End();
+        }
+        else if (IsRetry || (IsNew && !HasKey))
+        {
+            Reply(NoSuccessStatus, _first + Undecided($"{reason}. Ask again with GET /v1/events/{_id}"));
+        }
+        else
+        {
+            Release();
+            session.Reject(new HttpError(503, $"{reason}. Repeat the request"));
+        }
+    }
+
     public void Abandoned()
     {
         Release();
         agent.AbandonRecords(this);
+    }
+
+    /// <summary>The last line of a wait that has no verdict.</summary>
+    private static string Undecided(string reason)
+    {
+        using JsonWriter json = new();
+        json.BeginObject().Text("kind"u8, RpcNames.Done).Key("success"u8).Bool(false).Text("error"u8, reason);
+        return json.EndObject() + "\n";
     }
 
     /// <returns>Null, or the reason why the event is not watched.</returns>

@@ -1,0 +1,66 @@
+using System;
+using Serf.Cluster;
+using Serf.Cluster.WorkQueue;
+using Serf.Simulation.Agents;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.WorkQueue;
+
+/// <summary>What a node knows of jobs that other nodes have just confirmed or taken.</summary>
+public sealed class ArrivalWaitsTests
+{
+    private readonly DelayScenario _mail = new();
+
+    public ArrivalWaitsTests() => _mail.Form();
+
+    private SimAgent Third => _mail.Third.Agent!;
+
+    private IJobQueues Jobs => Third.Host.Serf.Jobs;
+
+    [Fact]
+    public void A_wait_for_the_received_jobs_outlasts_a_stalled_disk()
+    {
+        Third.Store!.Stall(TimeSpan.FromSeconds(3));
+        _mail.Send(600);
+        _mail.Send(600);
+        _mail.Run(0.5);
+        Assert.Empty(Jobs.ListDelayedIds(DelayScenario.Queue));
+        int? count = null;
+
+        Third.Enter(node => node.Jobs.AwaitReceived(_ => count = Jobs.ListDelayedIds(DelayScenario.Queue).Count));
+        _mail.Run(4);
+
+        Assert.Equal(2, count);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_wait_for_a_job_ends_with_its_arrival_or_soon(bool exists)
+    {
+        Third.Store!.Stall(TimeSpan.FromSeconds(0.5));
+        EventId id = exists ? _mail.Send(600).Receipt.Id : new EventId(99, 1);
+        bool? isKnown = null;
+
+        Third.Enter(node => node.Jobs.AwaitJob(id, () => isKnown = Jobs.Find(id) is not null, _mail.Now));
+        Assert.Null(isKnown);
+        _mail.Run(1.1);
+
+        Assert.Equal(exists, isKnown);
+    }
+
+    [Fact]
+    public void A_node_learns_that_a_job_which_it_has_cancelled_was_taken()
+    {
+        _mail.Program = static run => run.Duration = TimeSpan.FromSeconds(30);
+        EventId taken = _mail.Send(1).Receipt.Id;
+        EventId stopped = _mail.Send(600).Receipt.Id;
+        _mail.Cluster.RunUntil(() => _mail.Runs.Count == 0 ? "no run" : null, seconds: 2, step: 0.0001);
+        Assert.Equal(JobPhase.Waiting, Jobs.Find(taken)!.Phase);
+
+        Third.Enter(node => Assert.Null(node.Jobs.Cancel(taken, _mail.Now) ?? node.Jobs.Cancel(stopped, _mail.Now)));
+        _mail.Run(1);
+
+        Assert.Equal((true, false), (Jobs.WasTakenLate(taken), Jobs.WasTakenLate(stopped)));
+    }
+}
