@@ -28,6 +28,7 @@ public sealed class JobWorldTests
                 JobCoveragePoint.JobGivenBack, JobCoveragePoint.JobRepeated, JobCoveragePoint.JobRepeatedAfterRestart,
                 JobCoveragePoint.DelayedJobSentByWrongClock, JobCoveragePoint.DelayOutlastedAllAgents,
                 JobCoveragePoint.DelayEndedBesideWrongClock, JobCoveragePoint.DelayedJobOnTimeAfterFaults,
+                JobCoveragePoint.ReminderMoved,
             ],
             sight => Assert.True(campaign.Total[sight] > 0, $"{sight} was not seen"));
     }

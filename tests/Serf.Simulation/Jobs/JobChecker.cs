@@ -25,6 +25,7 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
     public JobTurn Give(SimJob job, SimHost host)
     {
         JobLife agent = record.Of(host);
+        host.Require(job.IsWithdrawn ? $"it takes {job}, whose time is far away" : null);
         Links.Look();
         Instant? waitingSince = Links.WaitingSince(agent);
         world.Report.See(waitingSince is null ? JobCoveragePoint.JobTaken : JobCoveragePoint.JobTakenOnSmallerSide);
@@ -158,7 +159,7 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
             int successCount = job.Turns.Count(static turn => turn is { IsDone: true, HasFailed: false });
             bool isGivenUp = job.Turns.Exists(static turn => turn is { IsDone: true, HasFailed: true });
             bool isEnded = isFailed ? isGivenUp || job.WasRetried : successCount >= job.CopyCount || job.AcceptedAt == Instant.Never;
-            if (isEnded || job.IsPostponed)
+            if (isEnded || job.IsWithdrawn || AwaitsLateTime(job))
             {
                 continue;
             }
@@ -184,6 +185,10 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
     public bool MustSurvive(SimJob job) => ExcuseForLoss(job) is null;
 
     private static Excuse? RiftToSender(JobTurn turn) => turn.Rifts[turn.Job.Sender.Slot];
+
+    // By docs/jobs.md#delays, a stored job keeps the time that a lone fast clock has given it. It must still be there.
+    private bool AwaitsLateTime(SimJob job) => job.IsPostponed
+        && record.Agents.Any(agent => job.Ids.Any(id => agent.Host.Serf.Jobs.Find(id) is { IsDelayed: true }));
 
     private bool MustKnowEnd(JobLife agent, SimJob job) => job.Ends.Exists(end =>
         end.News.Agent == agent ? end.News.At + _claimTime <= world.Now : record.Disks.MustHave(agent.Slot, end.News));

@@ -18,6 +18,9 @@ internal enum JobCoveragePoint
 
     /// <summary>The same, and an earlier agent had got the first request.</summary>
     JobRepeatedAfterRestart,
+
+    /// <summary>A job was cancelled, and its key is used again.</summary>
+    ReminderMoved,
     JobBacklog,
     JobTaken,
 

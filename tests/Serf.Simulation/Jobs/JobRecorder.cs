@@ -175,7 +175,7 @@ internal sealed class JobRecorder
         List<SimJob> equal = _equalJobs[userEvent.Files is { } files
             ? _largePayloads[files.Id]
             : int.Parse(userEvent.Payload, CultureInfo.InvariantCulture)];
-        SimJob job = equal.Find(one => one.Key?.IsIn(userEvent) == true)
+        SimJob job = equal.Find(one => one.Key?.IsIn(userEvent) == true && one.Delay == userEvent.Delay)
             ?? equal.Find(one => one.Sender.Host.Name == userEvent.Sender)
             ?? equal.Find(one => one.Ids.Any(id => id.Hash == userEvent.Id.Hash))
             ?? equal[^1];

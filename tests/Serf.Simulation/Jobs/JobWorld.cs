@@ -31,6 +31,7 @@ internal sealed class JobWorld
     private readonly JobSettings[] _settings;
     private readonly JobWorkload _jobs;
     private readonly KeyedClients _keyed;
+    private readonly MovedReminders _reminders;
     private readonly OnceWorkload _once;
     private readonly JobTraffic _traffic;
 
@@ -73,6 +74,7 @@ internal sealed class JobWorld
         Machine[] members = [.. _machines[..options.FounderCount], .. _machines[options.OriginalCount..]];
         _badClocks = options.ClockJumps == 0 ? [] : ClockFaults.DrawMinority(_cluster, members, options.FounderCount);
         _keyed = new KeyedClients(_cluster, Record);
+        _reminders = new MovedReminders(_cluster, _jobs, _keyed);
         _traffic = new JobTraffic(world, Record);
         _cluster.Observers.Add(_traffic);
     }
@@ -109,6 +111,7 @@ internal sealed class JobWorld
         _world.RunUntil(_world.Now + _settling);
         Repeat(Options.Jobs, () => Send(Draw(), 1));
         Repeat(Options.Twins, SendTwins);
+        Repeat(Options.Moves, MoveReminder);
         _once.Begin();
         Repeat(Options.Reloads, Reload);
         Repeat(options.Leaves, EndOne);
@@ -255,6 +258,7 @@ internal sealed class JobWorld
         {
             _world.RunUntil(_world.Now + _second);
             Reconnect();
+            _reminders.CancelRest(takesAll: !Options.IsGentle && operatorAt < _world.Now);
             if (operatorAt < _world.Now)
             {
                 CorrectClocks();
@@ -427,6 +431,14 @@ internal sealed class JobWorld
             See(JobCoveragePoint.JobSentInGentleWorld, Options.IsGentle);
             See(JobCoveragePoint.JobSentWithoutStore, agent.Store is null);
             See(JobCoveragePoint.JobSentBeforeContact, _loners.Contains(agent));
+        }
+    }
+
+    private void MoveReminder()
+    {
+        if (Draw() is { Store: not null } agent && _settled.Contains(agent.Machine))
+        {
+            _reminders.Begin(agent);
         }
     }
 

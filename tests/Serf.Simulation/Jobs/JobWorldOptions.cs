@@ -71,6 +71,9 @@ internal sealed record JobWorldOptions
     /// <summary>One of so many jobs has a payload that travels as a file; 0 for none.</summary>
     public int LargeJobInterval { get; init; }
 
+    /// <summary>A client sends a keyed job, cancels it, and sends it again.</summary>
+    public double Moves { get; init; }
+
     /// <summary>One of a minority of the clocks jumps. Some of them are wrong from the start, and stay so.</summary>
     public double ClockJumps { get; init; }
 
@@ -135,6 +138,7 @@ internal sealed record JobWorldOptions
 
                 // By the seed, so that the other settings of a world stay what they have been.
                 BackoffSeconds = seed % 3 == 0 ? 1 + (int)(seed / 3 % 40) : 0,
+                Moves = seed % 5 < 2 ? 0.5 : 0,
 
                 // A kill may take the only copy of a payload, which FileWorld judges for the files of all events.
                 LargeJobInterval = isGentle && backlog < 1000 && seed % 4 != 0 ? 2 + (int)(seed / 4 % 9) : 0,
@@ -149,7 +153,7 @@ internal sealed record JobWorldOptions
         + $"backlog={Backlog} run={RunTime.TotalMilliseconds}ms long={LongRuns:F3} failing={FailingRuns:F3} "
         + $"late-workers={HasLateWorkers} broken={BrokenSlot} poison={Poison:F4} full-disks={FullDisks:F3} retries={Retries:F2} "
         + $"twins={Twins:F3} reloads={Reloads:F3} restart-all={RestartsAll} loss={world.Loss:F3} "
-        + $"delayed-items={Delays:F2} clock-jumps={ClockJumps:F2} backoff={BackoffSeconds}s large={LargeJobInterval} "
+        + $"delayed-items={Delays:F2} clock-jumps={ClockJumps:F2} backoff={BackoffSeconds}s large={LargeJobInterval} moves={Moves:F1} "
         + $"delay={world.Delay:F3} cuts={world.OneWayCuts:F3} partitions={world.Partitions:F3} "
         + $"pauses={world.Pauses:F3} crashes={world.Crashes:F3} leaves={world.Leaves:F3} "
         + $"snapshots={world.HasSnapshots} ignore-old={world.IgnoresOld} sends-fail={world.SendsFail}");

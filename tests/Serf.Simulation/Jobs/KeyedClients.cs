@@ -24,19 +24,23 @@ internal sealed class KeyedClients(SimCluster cluster, JobRecorder record)
     public SimJob Send(SimAgent agent, TimeSpan delay)
     {
         int key = Random.Below(KeyCount);
-        SimJob job = Begin(agent, key, delay, twin: null);
+        SimJob job = Begin(agent, ByteString.FromText($"key-{key}"), delay, twin: null);
         if (Random.Below(4) == 0)
         {
-            Begin(agent, key + 1, delay, twin: job);
+            Begin(agent, ByteString.FromText($"key-{key + 1}"), delay, twin: job);
         }
 
         return job;
     }
 
-    private SimJob Begin(SimAgent agent, int key, TimeSpan delay, SimJob? twin)
+    /// <summary>Sends a job with the key and the payload of one that was cancelled.</summary>
+    public void SendAgain(SimAgent agent, SimJob cancelled, TimeSpan delay) =>
+        Begin(agent, cancelled.Key!.Text, delay, twin: cancelled);
+
+    private SimJob Begin(SimAgent agent, ByteString key, TimeSpan delay, SimJob? twin)
     {
         SimJob job = record.Add(agent.Host, twin, delay);
-        job.Key = new SimKey(ByteString.FromText($"key-{key}"));
+        job.Key = new SimKey(key);
         Request(agent, job, job.Key);
         RepeatLater(agent.Machine, job, RequestCountMax - 1);
         return job;

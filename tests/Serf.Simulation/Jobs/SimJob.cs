@@ -39,6 +39,9 @@ internal sealed class SimJob(int number, int payload, JobLife sender, Instant se
     /// <summary>A fast clock that no majority could outvote has given it a time after the end of the world.</summary>
     public bool IsPostponed => TimeError > TimeSpan.FromSeconds(30);
 
+    /// <summary>It is cancelled long before its time, and never runs.</summary>
+    public bool IsWithdrawn { get; set; }
+
     /// <summary>Why its agent could not delay it; null unless that has happened.</summary>
     public string? Refusal { get; set; }
 
