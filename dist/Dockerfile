@@ -1,4 +1,4 @@
-# Run from the root of the repository, with podman or with Docker's BuildKit; see docs/install.md#containers.
+# Run from the root of the repository, with podman or with Docker's BuildKit; see docs/containers.md.
 #
 #     docker build -f dist/Dockerfile -t serf .
 #

@@ -1,4 +1,4 @@
-# An application with the agent as its sidecar; see docs/install.md#compose. Each calls the other by the name of its
+# An application with the agent as its sidecar; see docs/containers.md#compose. Each calls the other by the name of its
 # service, so either can restart alone. With `network_mode: service:app`, the application's restart would cut the agent off.
 name: serf-sidecar
 

@@ -1,4 +1,4 @@
-# An encrypted cluster of any size; see docs/install.md#compose.
+# An encrypted cluster of any size; see docs/containers.md#compose.
 name: serf
 
 services:

@@ -9,7 +9,7 @@ from pathlib import Path
 from fleet import Fleet
 
 HERE = Path(__file__).resolve().parent
-RECIPE = (HERE.parents[1] / "docs/recipes.md").read_text().split("```bash deploy\n")[1]
+RECIPE = (HERE.parents[1] / "docs/deploys.md").read_text().split("```bash deploy\n")[1]
 
 
 def write_script() -> None:

@@ -1,4 +1,4 @@
-# Three agents with stable names and disks, which all other pods join; see docs/install.md#kubernetes.
+# Three agents with stable names and disks, which all other pods join; see docs/containers.md#kubernetes.
 # Create the key first, and set the image to the one that you have pushed:
 #
 #     kubectl create secret generic serf --from-literal=key="$(serf keygen)"

@@ -158,7 +158,7 @@ public sealed class RunTests : CommandCluster
     public void The_recipe_deploys_an_application_to_three_fresh_servers()
     {
         Require.Isolation("ip");
-        Runbook page = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "recipes.md"));
+        Runbook page = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "deploys.md"));
         Runbook setup = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "setup.md"));
         Servers servers = Keep(new Servers(Folder, 3));
         string token = Regex.Match(servers.On(1, setup["first"]), @"serf1:\S+").Value;

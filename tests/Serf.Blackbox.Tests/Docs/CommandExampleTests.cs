@@ -9,8 +9,8 @@ using Xunit;
 namespace Serf.Blackbox.Docs;
 
 /// <summary>
-/// The examples of docs/commands.md. Blocks marked "sh" are run. Blocks marked "bash" set a node up, end it or run for
-/// ever, so only their commands and flags are checked.
+/// The examples of docs/commands.md and of the pages that assume the same cluster. Blocks marked "sh" are run. Blocks
+/// marked "bash" set a node up, end it or run for ever, so only their commands and flags are checked.
 /// </summary>
 public sealed partial class CommandExampleTests : BlackboxTest
 {
@@ -43,13 +43,11 @@ public sealed partial class CommandExampleTests : BlackboxTest
         until serf rtt web2 db1 > /dev/null 2>&1; do sleep 0.1; done
         """;
 
-    private static string Page => File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "docs", "commands.md"));
-
     [Fact]
     public void Every_command_has_an_example()
     {
         string[] commands = Commands();
-        string page = Page;
+        string page = Page("commands.md");
 
         Assert.Contains("members", commands);
         Assert.DoesNotContain(commands, command => !HasExample(page, command));
@@ -64,7 +62,8 @@ public sealed partial class CommandExampleTests : BlackboxTest
         Assert.Equal(expected, HasExample(page, "tags"));
 
     [Fact]
-    public void The_examples_name_only_commands_and_flags_that_exist() => Assert.Empty(Unknown(Page));
+    public void The_examples_name_only_commands_and_flags_that_exist() =>
+        Assert.Empty(Unknown(Page("commands.md")));
 
     [Theory]
     [InlineData("sudo ./serf member", "member")]
@@ -76,14 +75,17 @@ public sealed partial class CommandExampleTests : BlackboxTest
     public void An_unknown_command_or_flag_is_found(string example, string? expected) =>
         Assert.Equal(expected, Unknown($"```bash\n{example}\n```\n").SingleOrDefault());
 
-    [Fact]
+    [Theory]
     [Trait("Category", "Long")]
-    public void The_examples_succeed_on_a_cluster()
+    [InlineData("commands.md")]
+    [InlineData("run.md")]
+    [InlineData("cron.md")]
+    public void The_examples_succeed_on_a_cluster(string page)
     {
         Require.Isolation();
         string[] examples =
         [
-            .. Block().Matches(Page)
+            .. Block().Matches(Page(page))
                 .Where(block => block.Groups["kind"].Value == "sh")
                 .Select(block => block.Groups["text"].Value),
         ];
@@ -97,6 +99,8 @@ public sealed partial class CommandExampleTests : BlackboxTest
             Assert.True(output.EndsWith("END\n", StringComparison.Ordinal), $"{example}prints\n{output}");
         }
     }
+
+    private static string Page(string name) => File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "docs", name));
 
     private static string[] Commands() => Names(ListedCommand(), CliResult.Of(Binaries.Ours, "-h").Output);
 

@@ -14,7 +14,7 @@ public sealed class GuideTests : BlackboxTest
 {
     private const string SystemPath = "/(etc|srv|usr/local/bin|var/lib)/";
 
-    private readonly Runbook _guide = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "guide.md"));
+    private readonly Runbook _guide = Runbook.Of("guide.md", "operations.md", "cron.md");
     private readonly PageShell _shell;
 
     public GuideTests()

@@ -151,12 +151,90 @@ public sealed partial class JobPageTests : BlackboxTest
         Run(shell, "serf event -wait mail carol@example.com");
     }
 
+    [Fact]
+    public void A_web_hook_of_50_kB_is_retried_until_its_endpoint_takes_it()
+    {
+        Write("endpoint.py", """
+            from http.server import BaseHTTPRequestHandler, HTTPServer
+
+            statuses = [302, 503, 200]
+
+            class Handler(BaseHTTPRequestHandler):
+                def do_POST(self):
+                    body = self.rfile.read(int(self.headers["Content-Length"]))
+                    print(statuses[0], len(body), self.path, flush=True)
+                    self.send_response(statuses.pop(0))
+                    self.end_headers()
+
+            server = HTTPServer(("127.0.0.1", 8081), Handler)
+            print("listening", flush=True)
+            server.serve_forever()
+            """);
+        using PageShell shell = StartWorker();
+        shell.Run("python3 endpoint.py > requests 2> endpoint.log &");
+        Await(shell, "cat requests", "listening");
+
+        Run(shell, Step("conf/hooks.json")
+            .Replace("10s-6h", "1s-2s")
+            .Replace("'{\"order\": 17}'", "$(printf %050000d 17)"));
+
+        Await(shell, "cat requests", "302 50001 /orders\n503 50001 /orders\n200 50001 /orders\n");
+        Await(shell, "serf history -name=hooks", "web1: ok");
+    }
+
+    [Fact]
+    public void A_moved_reminder_runs_once_and_can_then_not_be_cancelled()
+    {
+        using PageShell shell = StartWorker();
+        shell.Run(Step("remind()"));
+
+        Assert.Contains("\"success\":true", Run(shell, "remind '2s&wait=30s'"), StringComparison.Ordinal);
+        Assert.Equal("1\n", Run(shell, "grep -c 'mail to erin' web1.log"));
+        Assert.DoesNotContain("erin", Run(shell, "serf queue -list mail"), StringComparison.Ordinal);
+        Assert.Contains("409", shell.Run(Step("remind()")), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_schedule_sends_one_job_however_many_call_it()
+    {
+        using PageShell shell = StartWorker();
+
+        Run(shell, Step("serf once"));
+
+        Assert.EndsWith("status 3\n", shell.Run(Step("serf once")), StringComparison.Ordinal);
+        Await(shell, "grep -c 'mail to team' web1.log", "1\n");
+    }
+
+    [Fact]
+    public void Only_a_batch_without_failures_has_a_notice()
+    {
+        using PageShell shell = StartWorker();
+
+        Assert.EndsWith("status 1\n", shell.Run(Step("-stdin").Replace("gus@", "gus")), StringComparison.Ordinal);
+        Assert.DoesNotContain("boss", Run(shell, "serf history -name=mail"), StringComparison.Ordinal);
+
+        Run(shell, Step("-stdin"));
+        Await(shell, "cat web1.log", "sending mail to boss@example.com");
+    }
+
+    [Fact]
+    public void A_worker_gets_its_secret_and_the_metrics_do_not()
+    {
+        using PageShell shell = StartWorker();
+        Run(shell, "sed -i 's/\"sending mail to\"/os.environ[\"SMTP_PASSWORD\"]/' worker.py");
+
+        Run(shell, Step("mail.env") + "serf event -wait mail anna@example.com");
+
+        Await(shell, "cat web1.log", "sesame anna@example.com");
+        Assert.DoesNotContain("sesame", Run(shell, "curl -fsS 127.0.0.1:7374/metrics"), StringComparison.Ordinal);
+    }
+
     private void Follow(string text)
     {
         const string AfterUpdate = "```sh\ngrep mailing web1.log\n```\n```text\nmailing to dave@example.com\n```\n";
         Walkthrough walkthrough = new(Write("jobs.md", text + AfterUpdate));
 
-        Assert.True(walkthrough.StepCount >= 8, $"{walkthrough.StepCount} steps");
+        Assert.True(walkthrough.StepCount >= 14, $"{walkthrough.StepCount} steps");
         walkthrough.Run(Folder);
     }
 

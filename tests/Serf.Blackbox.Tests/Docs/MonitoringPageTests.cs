@@ -119,6 +119,8 @@ public sealed class MonitoringPageTests : BlackboxTest
 
     private static readonly string _page = Path.Combine(Binaries.RepositoryRoot(), "docs", "monitoring.md");
 
+    private static readonly string _metrics = Path.Combine(Binaries.RepositoryRoot(), "docs", "protocol", "metrics.md");
+
     private static readonly string _rules = File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "dist", RulesFile));
 
     [Fact]
@@ -175,6 +177,10 @@ public sealed class MonitoringPageTests : BlackboxTest
     }
 
     [Fact]
+    public void The_page_names_every_alert() => Assert.Equal(
+        Matches(_rules, @"(?<=alert: )\w+").Order(), Matches(File.ReadAllText(_page), @"(?<=`)Serf[A-Z]\w+").Order());
+
+    [Fact]
     public void The_page_names_the_metrics_that_an_agent_serves()
     {
         string address = NextAddress();
@@ -183,7 +189,7 @@ public sealed class MonitoringPageTests : BlackboxTest
         string metrics = port.Get("/metrics").Body;
 
         string[] served = [.. Matches(metrics, @"(?<=# TYPE )serf_\w+").Order()];
-        Assert.Equal(served, Matches(File.ReadAllText(_page), Metric).Order());
+        Assert.Equal(served, Matches(File.ReadAllText(_metrics), Metric).Order());
         Assert.Empty(Matches(_rules, Metric).Except(served));
     }
 

@@ -3,21 +3,19 @@ using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
 using Serf.Blackbox.Harness;
 using Xunit;
 
 namespace Serf.Blackbox.Docs;
 
 /// <summary>The manual says what the program does.</summary>
-public sealed partial class PageTests : BlackboxTest
+public sealed class PageTests : BlackboxTest
 {
-    private static readonly string[] _flagsOfAll = ["help", "rpc-addr", "rpc-auth", "rpc-auth-file"];
-
     [Theory]
     [InlineData("docs/tutorial.md", 18)]
     [InlineData("docs/protocol/commands.md", 12)]
     [InlineData("docs/security.md", 3)]
+    [InlineData("docs/event-handlers.md", 1)]
     public void The_examples_of_a_page_print_what_it_says(string page, int stepCountMin)
     {
         Require.Isolation();
@@ -25,7 +23,8 @@ public sealed partial class PageTests : BlackboxTest
     }
 
     [Theory]
-    [InlineData("docs/http.md", 8)]
+    [InlineData("docs/http.md", 2)]
+    [InlineData("docs/examples/README.md", 7)]
     public void The_examples_with_curl_and_Python_print_what_the_page_says(string page, int stepCountMin)
     {
         Require.Isolation("curl", "python3");
@@ -39,7 +38,7 @@ public sealed partial class PageTests : BlackboxTest
         Require.Isolation();
         Directory.CreateDirectory(PathOf("out"));
         WriteProgram("out/serf", "#!/bin/sh\nexec serf \"$@\"\n");
-        Follow("README.md", 1);
+        Follow("README.md", 4);
     }
 
     [Fact]
@@ -53,13 +52,13 @@ public sealed partial class PageTests : BlackboxTest
     }
 
     [Fact]
-    public void The_demo_prints_what_the_guide_shows_of_it()
+    public void The_demo_prints_what_the_manual_shows_of_it()
     {
         Require.Isolation();
         string root = Binaries.RepositoryRoot();
         string[] shown =
         [
-            .. File.ReadLines(Path.Combine(root, "docs", "guide.md"))
+            .. File.ReadLines(Path.Combine(root, "docs", "concepts.md"))
                 .SkipWhile(line => line != "## What is built on events")
                 .Skip(1)
                 .TakeWhile(line => !line.StartsWith("## ", StringComparison.Ordinal))
@@ -84,31 +83,6 @@ public sealed partial class PageTests : BlackboxTest
     }
 
     [Fact]
-    public void The_page_of_commands_has_every_command_with_its_flags()
-    {
-        string page = File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "docs", "commands.md"));
-        string[] commands = [.. Names(Command(), CliResult.Of(Binaries.Ours, "-h").Output)];
-        string formatted = Regex.Match(page, @"\*\*Output\.\*\*[^.]*").Value;
-
-        Assert.Contains("members", commands);
-        Assert.All(commands, command =>
-        {
-            Match section = Regex.Match(page, $@"^## {command}\n(?<text>.*?)(^## |\z)", RegexOptions.Multiline | RegexOptions.Singleline);
-            Assert.True(section.Success, $"{command} has no section");
-            IEnumerable<string> flags = Names(HelpFlag(), CliResult.Of(Binaries.Ours, command, "-h").Output).Except(_flagsOfAll);
-            string[] format = Regex.IsMatch(formatted, $"`{command}[` ]") ? ["format"] : [];
-            string[] described = [.. Names(PageFlag(), section.Groups["text"].Value).Concat(format).Order()];
-            if (command == "agent")
-            {
-                // The others are settings, which have a page of their own.
-                flags = flags.Intersect(["config-file", "config-dir", "check"]);
-            }
-
-            Assert.Equal((command, string.Join(' ', flags.Order())), (command, string.Join(' ', described)));
-        });
-    }
-
-    [Fact]
     public void The_page_on_migrating_lists_the_settings_that_the_original_refuses()
     {
         Require.Peer();
@@ -123,17 +97,4 @@ public sealed partial class PageTests : BlackboxTest
         Assert.Contains("label", refused);
         Assert.All(refused, name => Assert.Matches($@"\b{name}\b", wayBack));
     }
-
-    private static IEnumerable<string> Names(Regex pattern, string text) =>
-        pattern.Matches(text).Select(match => match.Groups["name"].Value).Distinct();
-
-    [GeneratedRegex(@"^    (?<name>[a-z-]+) ", RegexOptions.Multiline)]
-    private static partial Regex Command();
-
-    [GeneratedRegex(@"^  -(?<name>[a-z-]+)", RegexOptions.Multiline)]
-    private static partial Regex HelpFlag();
-
-    // A flag in the first column of a table, or at the start of a sentence.
-    [GeneratedRegex(@"(?<=^\| [^|\n]*|\bWith )`-(?<name>[a-z-]+)", RegexOptions.Multiline)]
-    private static partial Regex PageFlag();
 }

@@ -18,7 +18,7 @@ public sealed partial class RecipeTests : BlackboxTest
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(60);
     private static readonly string _server = Path.Combine(Binaries.RepositoryRoot(), "tests/system/balancer/server.py");
 
-    private readonly Runbook _page = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "recipes.md"));
+    private readonly Runbook _page = Runbook.Of("recipes.md", "deploys.md");
     private readonly PageShell _shell;
 
     public RecipeTests()

@@ -15,10 +15,11 @@ public sealed class Runbook
 
     private readonly Dictionary<string, string> _blocks = [];
 
-    public Runbook(string path)
+    /// <param name="paths">One page, or several whose blocks have different names.</param>
+    public Runbook(params string[] paths)
     {
         string? name = null;
-        foreach (string line in File.ReadLines(path))
+        foreach (string line in paths.SelectMany(File.ReadLines))
         {
             if (!line.StartsWith(Fence, StringComparison.Ordinal))
             {
@@ -34,6 +35,10 @@ public sealed class Runbook
             }
         }
     }
+
+    /// <param name="pages">Their file names in the manual.</param>
+    public static Runbook Of(params string[] pages) =>
+        new([.. pages.Select(page => Path.Combine(Binaries.RepositoryRoot(), "docs", page))]);
 
     public IReadOnlyCollection<string> Names => _blocks.Keys;
 

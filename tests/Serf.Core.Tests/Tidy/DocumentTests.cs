@@ -45,7 +45,7 @@ public sealed class DocumentTests
     [Trait("Category", "Long")]
     public void Every_log_line_that_the_manual_explains_is_in_the_source()
     {
-        string page = Section("troubleshooting.md", "## Log messages");
+        string page = Section("protocol/log.md", "## Messages");
         string source = string.Concat(SourceFile.Under("src").Select(file => _joint.Replace(file.Text, string.Empty)));
         string[] lines = [.. _explained.Matches(page).Select(match => match.Groups["text"].Value)];
 

@@ -30,7 +30,7 @@ internal sealed class RecoveryChecker(SimCluster cluster) : AgentObserver
 
     /// <summary>A rollout that tolerates failures waits for the check of one server after another.</summary>
     public static readonly Excuse RecoveryWaitsForChecks = new(
-        nameof(RecoveryWaitsForChecks), "docs/commands.md", "at most this time has passed; then the node has failed",
+        nameof(RecoveryWaitsForChecks), "docs/run.md", "at most this time has passed; then the node has failed",
         Recoveries, 0.005);
 
     // Twice the time after which a fetch gives up, and a node forgets the lease of a dead worker.

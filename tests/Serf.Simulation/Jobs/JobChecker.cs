@@ -186,7 +186,8 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
 
     private static Excuse? RiftToSender(JobTurn turn) => turn.Rifts[turn.Job.Sender.Slot];
 
-    // By docs/jobs.md#delays, a stored job keeps the time that a lone fast clock has given it. It must still be there.
+    // By docs/jobs.md#run-a-job-later, a stored job keeps the time that a lone fast clock has given it.
+    // It must still be there.
     private bool AwaitsLateTime(SimJob job) => job.IsPostponed
         && record.Agents.Any(agent => job.Ids.Any(id => agent.Host.Serf.Jobs.Find(id) is { IsDelayed: true }));
 

@@ -23,11 +23,11 @@ internal sealed class OnceChecker
         "A key that both clusters have run before that, or in the moment of the merger, has run twice.", Starts, 0.05);
 
     public static readonly Excuse OnceAgainAfterReset = new(
-        nameof(OnceAgainAfterReset), "docs/commands.md", "A command that only the lost ones voted for can run again",
+        nameof(OnceAgainAfterReset), "docs/cron.md", "A command that only the lost ones voted for can run again",
         Starts, 0.01);
 
     public static readonly Excuse OnceVotersReset = new(
-        nameof(OnceVotersReset), "docs/commands.md", "Make the live members the voters, when most are gone for good.",
+        nameof(OnceVotersReset), "docs/cron.md", "make the live members the voters, when most are gone for good",
         Examinations, 0.15);
 
     /// <summary>No voter has vanished, but faults have kept the voters from removing one that retired.</summary>

@@ -14,7 +14,8 @@ using Serf.Simulation.Reports;
 namespace Serf.Simulation.Verdicts;
 
 /// <summary>
-/// Compares what clients are told with the processes that have run (<c>docs/commands.md#wait-for-the-results</c>).
+/// Compares what clients are told with the processes that have run
+/// (<c>docs/event-handlers.md#wait-for-the-results</c>).
 /// Whatever the faults, no report and no success may be untrue. Without faults, each node that fails needs a run that
 /// has failed, a reason that its client has given it, or one of the <see cref="VerdictExcuses"/>.
 /// </summary>

@@ -12,8 +12,8 @@ internal static class VerdictExcuses
 
     /// <summary>Files or results were still crossing a thin link, or a worker was backing off.</summary>
     public static readonly Excuse WaitReachedItsLimit = new(
-        nameof(WaitReachedItsLimit), "docs/commands.md", "has a failed or unfinished handler | a failure",
-            CalmWaits, 0.012);
+        nameof(WaitReachedItsLimit), "docs/event-handlers.md", "has a failed or unfinished handler | a failure",
+        CalmWaits, 0.012);
 
     /// <summary>The command or its files have reached the node after its signature had expired.</summary>
     public static readonly Excuse CommandExpiredOnItsWay = new(

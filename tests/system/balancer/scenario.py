@@ -47,7 +47,7 @@ def write_program(name: str, text: str) -> None:
 
 
 def deploy_recipe() -> str:
-    return (ROOT / "docs/recipes.md").read_text().split("```bash deploy\n")[1]
+    return (ROOT / "docs/deploys.md").read_text().split("```bash deploy\n")[1]
 
 
 def install_recipe() -> str:

@@ -20,7 +20,7 @@ from pathlib import Path
 
 from harness import Agent, Daemon, Failure, attempt, run, say, wait_for
 
-RECIPES = Path(__file__).resolve().parents[3] / "docs/recipes.md"
+RECIPES = Path(__file__).resolve().parents[3] / "docs/deploys.md"
 NAMES = ["web1", "web2", "web3"]
 
 

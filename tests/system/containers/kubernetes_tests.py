@@ -28,7 +28,7 @@ def pod_of(kind: str, name: str) -> dict:
 
 
 def job_of(name: str) -> dict:
-    """The pod of sidecar.yaml, changed for a Job as docs/install.md says."""
+    """The pod of sidecar.yaml, changed for a Job as docs/containers.md says."""
     pod = pod_of("Deployment", name)
     pod["spec"]["restartPolicy"] = "Never"
     for container in pod["spec"].get("initContainers", []) + pod["spec"]["containers"]:
@@ -85,7 +85,7 @@ def pods() -> None:
     configure("serf-0-serf", "v3", "1 of 1 nodes succeeded")
 
     # The manual's event outlives all pods that have run it.
-    command = re.search(r"kubectl exec serf-0 -- (.* config v2)", (ROOT / "docs/install.md").read_text())[1]
+    command = re.search(r"kubectl exec serf-0 -- (.* config v2)", (ROOT / "docs/containers.md").read_text())[1]
     podman("exec", "serf-0-serf", *shlex.split(command))
     check(page("web-a") == "v2", "the manual's event has not arrived")
     first.stop()
@@ -231,7 +231,7 @@ def manifests() -> None:
                "spec": {"template": {"spec": job_of("job")["spec"]}}}
         run(*apply, "-", text=yaml.safe_dump(job))
 
-        # The commands of docs/install.md#kubernetes.
+        # The commands of docs/containers.md#kubernetes.
         secret = run(*kubectl, "create", "secret", "generic", "serf", f"--from-literal=key={ROTATION[0]}",
                      "--dry-run=client", "-o", "yaml")
         run(*kubectl, "replace", "-f", "-", text=secret)

@@ -33,6 +33,7 @@ sends_job() {
 start_over
 
 say "An open name"
+locally 'the name is open, and has workers' 'serf run -- serf init -allow-unsigned=queue -add-handler=one:queue,retries:10=cat'
 host=web2
 follow docs/recipes.md close
 check 'it has an HTTP port' 'serf init -http-addr=127.0.0.1:7374 && serf wait -alive=4'
@@ -79,10 +80,10 @@ check 'it has printed no warning' 'rm /etc/cron.d/digest && cat /tmp/warnings &&
 say "People come and go"
 locally 'bob has a key' 'ssh-keygen -q -t ed25519 -N "" -C bob@laptop -f bob
     ssh-agent -a bob.sock >/dev/null; SSH_AUTH_SOCK=bob.sock ssh-add bob'
-follow docs/guide.md person
+follow docs/security.md person
 locally "bob may send the application's jobs" 'SSH_AUTH_SOCK=bob.sock serf event -wait myapp.mail letter'
 said 'letter from bob'
-follow docs/guide.md leaver
+follow docs/security.md leaver
 locally 'bob is removed' 'serf deploy -file=team team v2 -- serf init -only-signers=team'
 locally 'he may not send them any more' '! SSH_AUTH_SOCK=bob.sock serf event -sign=ssh-agent myapp.mail letter'
 said 'not among the signers'

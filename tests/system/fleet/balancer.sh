@@ -56,7 +56,7 @@ said '^Batch 2 of .*web4'
 said '^app a5 has failed on web4\. .* run a5'
 serves a4 $members
 before=$(app_ids)
-locally 'another rollback succeeds' "$(block docs/recipes.md rollback)"
+locally 'another rollback succeeds' "$(block docs/deploys.md rollback)"
 [ "$before" = "$(app_ids)" ] || fail 'it has restarted the application'
 
 say "A rollback to the oldest version"

@@ -1,4 +1,5 @@
 # Runs every command of docs/guide.md, in the order of the page, on the cluster that the README leaves.
+# In between, it runs the blocks of other pages that need such a cluster.
 
 unread=$(awk '/^```./ { printf "%s ", NF == 2 ? $2 : "unnamed" }' "$parts/../../../docs/guide.md")
 
@@ -102,10 +103,10 @@ done
 
 say "Add, replace or remove a server"
 add_server web5
-step add
+follow docs/operations.md add
 members="$members web5"
 check 'it serves at once' '[ "$(curl -fsS localhost:8080)" = v4 ]'
-step remove
+follow docs/operations.md remove
 forget web2
 serves v4 web2
 end_load
@@ -137,12 +138,12 @@ have_rebooted "$before" $members
 locally 'lb1 is patched too' "$(block docs/guide.md patch | sed 's/role=web/role=lb/; s/:8080//')"
 
 say "See who ran what"
-step history
+follow docs/monitoring.md history
 said 'app.*v2.*anna\|anna.*app.*v2'
 said 'apt-get'
 
 say "Open the dashboard"
-step dashboard
+follow docs/monitoring.md dashboard
 locally 'it opens on the workstation' 'curl -fsS http://127.0.0.1:7374/ | grep -i "<title>"'
 locally 'its data needs the token' 'curl -sS http://127.0.0.1:7374/v1/history | grep "serf dashboard"'
 locally 'the printed address has it' \
@@ -188,14 +189,14 @@ for host in $members; do check 'it has no watchdog' '! systemctl cat myapp-watch
 say "Add and remove people"
 locally 'bob has a key' 'ssh-keygen -q -t ed25519 -N "" -C bob@laptop -f bob
     ssh-agent -a bob.sock >/dev/null; SSH_AUTH_SOCK=bob.sock ssh-add bob'
-step person
+follow docs/security.md person
 locally 'bob signs the application, and may use web5' 'export SSH_AUTH_SOCK=bob.sock
     serf deploy app v4
     serf run -node=web5 -- id'
 go_down web5
-step leaver
+follow docs/security.md leaver
 said '^Warning: bob has signed app v4'
-step removal
+follow docs/security.md removal
 said '^v2  *kept .*web5: down'
 ! grep 'has signed' "$directory/out" || fail 'the removal has warned'
 refuses_bob web1
@@ -229,10 +230,6 @@ has_period="curl -fsS localhost:7374/metrics >/tmp/metrics && grep -c 'serf_once
 await 'it expects the job' "$has_period 1"
 step cron-forget
 await 'it has forgotten the job' "$has_period 0"
-
-# GuideTests runs these lines.
-turn_to monthly.cron
-turn_to backup.cron
 
 say "A changed secret restarts the application"
 secret=$(cat /proc/sys/kernel/random/uuid)
@@ -295,13 +292,13 @@ locally 'production knows nothing of it' 'serf members >seen; serf kept app >>se
 power_off stage1
 
 say "Add or change a handler"
-step handler
+follow docs/event-handlers.md handler
 for host in $members; do check 'the handler is configured' 'serf handlers | grep user:hello'; done
 locally 'the worker has stayed' 'serf event -wait myapp-jobs bob@example.com'
 
 # web5 fails in the next section.
 say "Act once when a server fails"
-step survivor
+follow docs/cron.md survivor
 
 say "Shut out a stolen server"
 locally 'a token is open' 'serf invite >token'
@@ -312,7 +309,7 @@ host=web4
 await 'web4 can read' 'serf history | grep before-from-web1'
 go_down web5
 await 'a survivor has acted' 'serf history -name=failed-web5 | grep "ended on .*: exit status 0"'
-step stolen
+follow docs/security.md stolen
 key=$(cat "$home/new.key")
 forget web4
 is_shut_out after web1 web3 lb1
@@ -322,14 +319,14 @@ host=lb1
 await 'the load balancer has dropped web4' 'grep -cF 10.0.0.4: /etc/nginx/conf.d/myapp.conf | grep -x 0'
 locally 'the token is worthless' '! ssh web4 sudo serf join -timeout=5s - <token'
 come_up web5
-step late
+follow docs/security.md late
 locally 'the good servers are together' 'serf wait -alive=4 -timeout=60s'
 is_shut_out later $members
 power_off web4
 
 say "Upgrade Serf"
 echo >>"$home/out/serf"
-step upgrade
+follow docs/upgrade.md upgrade
 for host in $members lb1; do
     check 'the new program runs' "[ \$(wc -c </proc/\$(systemctl show -P MainPID serf)/exe) = $(wc -c <"$home/out/serf") ]"
 done
@@ -349,7 +346,5 @@ await 'its watchdog is gone' '! pgrep -f "sh [.]watchdog" && [ ! -e /etc/systemd
 await 'its worker is gone' '! serf handlers | grep myapp-jobs && ! pgrep -u webapp'
 await 'its tags are gone' '! serf members | grep -e kept.app -e kept.config'
 
-# run.sh ends with this block.
-turn_to undo
 [ -z "$unread" ] || fail "these blocks of the guide have not run: $unread"
 version=7

@@ -42,7 +42,7 @@ deploy
 say "An upgrade"
 before=$(for server in $members; do property "$server" InvocationID; done)
 echo >>"$home/out/serf"
-follow docs/guide.md upgrade
+follow docs/upgrade.md upgrade
 for host in $members; do
     check 'the new program runs' "[ \$(wc -c </proc/\$(systemctl show -P MainPID serf)/exe) = $(wc -c <"$home/out/serf") ]"
     case $before in *"$(property "$host" InvocationID)"*) fail 'the agent has not restarted' ;; esac

@@ -43,5 +43,5 @@ balances() {
 # recipe VERSION [FLAGS]: builds the version, and prints the recipe's deploy with these flags in place of -batch=1.
 recipe() {
     echo "$1" >"$home/build/version"
-    block docs/recipes.md deploy | sed "1,/^END/d; s/app v1/app $1/; s/-batch=1/${2:-&}/"
+    block docs/deploys.md deploy | sed "1,/^END/d; s/app v1/app $1/; s/-batch=1/${2:-&}/"
 }

@@ -70,7 +70,7 @@ said 'no configuration for the queue mail'
 locally 'both are deployed' "sh deploy/configure.sh v2 mailer.env && $(release_mailer m1)"
 workers_have m1 old
 host=web1
-check 'the other handlers have stayed' 'serf handlers | grep one:queue && serf handlers | grep user:own'
+check 'the other handlers have stayed' 'serf handlers | grep one:sample && serf handlers | grep user:own'
 check 'the application gets neither the key nor an invite' 'export SERF_RPC_ADDR=unix:///run/serf/serf.sock
     serf keys -list && ! mailer-run serf keys -list && ! mailer-run serf invite &&
     ! mailer-run cat /var/lib/serf/keyring.json && mailer-run curl -fsS localhost:7374/v1/keys 2>&1 | grep "error: 401"'

@@ -24,9 +24,9 @@ follow_readme() {
     follow README.md deploy
     locally 'a second version is undone' "$(block README.md deploy | sed 's/v1/v2/; s/production/chaos/'); serf rollback motd"
     join_bare web4
-    for name in open-queue handlers motd; do all_have $name $members; done
+    for name in sample motd; do all_have $name $members; done
     for host in $members; do
-        check 'it has the file, and sends an item' 'grep production /etc/motd && serf event -wait queue item'
+        check 'it has the file, and sends an item' 'grep production /etc/motd && serf event -wait sample item'
     done
     # The guide goes on from the README, and brings its own application.
     [ "$part" = guide ] || deploy_with_one_script
@@ -34,12 +34,12 @@ follow_readme() {
 
 deploy_with_one_script() {
     say "Deploy with one script"
-    locally "the README's deploys are forgotten" 'for name in open-queue handlers motd; do serf kept -delete $name; done'
+    locally "the README's deploys are forgotten" 'for name in sample motd; do serf kept -delete $name; done'
     echo v1 >"$home/build/version"
-    follow docs/recipes.md deploy
+    follow docs/deploys.md deploy
     serves v1 $members
     deploy -bad
-    follow docs/recipes.md rollback
+    follow docs/deploys.md rollback
     serves v1 $members
 }
 
@@ -63,7 +63,7 @@ for part; do
 done
 
 say "Remove Serf"
-follow docs/guide.md undo
+follow docs/operations.md undo
 host=web3
 check 'nothing of Serf runs or can start' '! pgrep -x serf && ! systemctl cat serf && [ ! -e /usr/local/bin/serf ]'
 check 'the key is gone' '[ ! -e /var/lib/serf/keyring.json ] && [ ! -e /etc/serf/00-cluster.json ]'

@@ -42,7 +42,7 @@ internal enum OutcomeVerdict : byte
 }
 
 /// <summary>
-/// The one rule for success (<c>docs/commands.md#wait-for-the-results</c>). Waiting, batches, retries and
+/// The one rule for success (<c>docs/event-handlers.md#wait-for-the-results</c>). Waiting, batches, retries and
 /// HTTP all pass the reports of the selected nodes to it.
 /// </summary>
 internal sealed class EventOutcome(Expectation expectation)

@@ -10,7 +10,7 @@ using static Serf.Rollouts.Verdicts.ServerFailure;
 namespace Serf.Rollouts.Verdicts;
 
 /// <summary>
-/// The last lines of a deploy, a rollback or a kept event (<c>docs/commands.md#the-verdict</c>): the causes, what has
+/// The last lines of a deploy, a rollback or a kept event (<c>docs/deploys.md#the-verdict</c>): the causes, what has
 /// succeeded or failed and where, who runs what, and what to do.
 /// </summary>
 /// <param name="width">The columns of the terminal; null for a log.</param>

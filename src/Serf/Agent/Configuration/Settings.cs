@@ -581,7 +581,7 @@ internal static class Settings
 
     public static readonly TextSetting JoinToken = new("join_token", Joining)
     {
-        Help = "Token from `serf invite`, for the first start of a [container](install.md#containers). You can also "
+        Help = "Token from `serf invite`, for the first start of a [container](containers.md). You can also "
             + "set `SERF_JOIN_TOKEN`.",
         IsSecret = true,
     };

@@ -7,7 +7,7 @@ using Serf.Linux.Runtime;
 namespace Serf.Cli.Run;
 
 /// <summary>
-/// The stdin of a command (<c>docs/commands.md#input</c>). It travels as one more file, which the command's shell opens
+/// The stdin of a command (<c>docs/run.md#input</c>). It travels as one more file, which the command's shell opens
 /// and removes before anything else.
 /// </summary>
 internal sealed class CommandInput(CliContext context) : IDisposable

@@ -5,7 +5,7 @@ using Serf.Linux.Runtime;
 
 namespace Serf.Cli.Run;
 
-/// <summary>The flags <c>-stdin</c> and <c>-n</c> (<c>docs/commands.md#input</c>).</summary>
+/// <summary>The flags <c>-stdin</c> and <c>-n</c> (<c>docs/run.md#input</c>).</summary>
 /// <param name="canSend">False for a deploy, which has only <c>-n</c>.</param>
 internal sealed class InputFlags(FlagSet flags, bool canSend)
 {

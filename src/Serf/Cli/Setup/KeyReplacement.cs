@@ -10,7 +10,7 @@ using Serf.Wire.Crypto;
 
 namespace Serf.Cli.Setup;
 
-/// <summary>The steps of <c>serf init -only-key</c> (<c>docs/guide.md#shut-out-a-stolen-server</c>).</summary>
+/// <summary>The steps of <c>serf init -only-key</c> (<c>docs/security.md#shut-out-a-stolen-server</c>).</summary>
 internal sealed class KeyReplacement(NodePlace place, CliContext context)
 {
     public void Run()

@@ -11,7 +11,7 @@ using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Setup;
 
-/// <summary>The steps of <c>serf init -only-signers</c> (<c>docs/guide.md#add-and-remove-people</c>).</summary>
+/// <summary>The steps of <c>serf init -only-signers</c> (<c>docs/security.md#add-and-remove-people</c>).</summary>
 /// <param name="entries">The whole new <c>run_signers</c>. It is not empty.</param>
 internal sealed class SignerReplacement(NodePlace place, List<string> entries, CliContext context)
 {

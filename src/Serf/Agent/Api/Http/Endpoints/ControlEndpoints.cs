@@ -14,7 +14,7 @@ using Serf.Wire.Messages;
 
 namespace Serf.Agent.Api.Http.Endpoints;
 
-/// <summary>The agent, its handlers and the keys over HTTP (<c>docs/http.md#control-the-agent</c>).</summary>
+/// <summary>The agent, its handlers and the keys over HTTP (<c>docs/protocol/http.md#control-the-agent</c>).</summary>
 internal sealed class ControlEndpoints(IClientAgent agent, HttpGate gate)
 {
     // The request is valid, but the agent or the cluster could not do it.

@@ -9,7 +9,7 @@ using Serf.Rpc.Server;
 
 namespace Serf.Agent.Api.Http.Endpoints;
 
-/// <summary>One client that reads the history (<c>docs/http.md#history</c>).</summary>
+/// <summary>One client that reads the history (<c>docs/http.md#other-requests</c>).</summary>
 internal sealed class HistoryFeed(HttpSession session, IClientAgent agent, EventFeeds feeds, HistoryView view)
     : IHistorySink, IHttpFeed
 {
