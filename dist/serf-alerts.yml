@@ -9,7 +9,7 @@ groups:
     expr: max by (job, member) (serf_alarm{kind="not-ready"})
     for: 5m
     annotations:
-      summary: "{{ $labels.member }} has not joined its cluster"
+      summary: "{{ $labels.member }} has not joined its cluster, or is leaving it"
       description: >-
         Run 'serf top' on that server for the reason. Start its peers, or let it reach them.
   - alert: SerfMemberFailed
@@ -21,7 +21,7 @@ groups:
         Start the server and its agent, or repair its network. If the server is gone for good, run: serf force-leave
         -prune NODE
   - alert: SerfMemberStopped
-    expr: max by (job, member) (serf_alarm{kind="member-stopped"})
+    expr: max by (job, member) (serf_alarm{kind=~"member-stopped|member-stopping"})
     for: 15m
     annotations:
       summary: "Member {{ $labels.member }} has stopped, and has not returned"
@@ -113,7 +113,52 @@ groups:
       description: >-
         Start a worker for the queue, or let a drained one take jobs again with: serf queue -resume
 
-# What only Prometheus can tell: whether it sees the agents, and how their figures change over time.
+  # Each of these three lasts for ten minutes, or has done so already.
+  - alert: SerfHandlerFailed
+    expr: max by (job, name, member) (serf_alarm{kind="handler-failed"})
+    annotations:
+      summary: "A handler for {{ $labels.name }} has failed on {{ $labels.member }}"
+      description: >-
+        Fix the cause, which 'serf top' and 'serf history' show. The alert ends when the event is repeated and succeeds,
+        or 10 minutes after the last failure.
+  - alert: SerfHandlerHangs
+    expr: max by (job, name, member) (serf_alarm{kind="handler-hangs"})
+    annotations:
+      summary: "The handler for {{ $labels.name }} has been running for over 10 minutes on {{ $labels.member }}"
+      description: >-
+        End the handler's process on that server. The setting handler_timeout does that for later runs.
+  - alert: SerfEventsLost
+    expr: max by (job, member) (serf_alarm{kind="events-lost"})
+    annotations:
+      summary: "Events were lost on {{ $labels.member }}"
+      description: >-
+        Read the agent's log, and send the events again if they are needed. The alert ends 10 minutes after the last
+        loss.
+
+  - alert: SerfReloadFailed
+    expr: max by (job, member) (serf_alarm{kind="reload-failed"})
+    for: 5m
+    annotations:
+      summary: "The configuration of {{ $labels.member }} is not in effect"
+      description: >-
+        Run 'serf reload' on that server. Fix what it reports and repeat it, or restart the agent if a setting needs
+        that.
+  - alert: SerfPingsLost
+    expr: max by (job, member) (serf_alarm{kind="pings-lost"})
+    annotations:
+      summary: "Over 10% of the pings from {{ $labels.member }} are lost"
+      description: >-
+        Let UDP through on the gossip port in both directions, or reduce the load on that server and its network.
+  - alert: SerfOnceOverdue
+    expr: max by (job, name) (serf_alarm{kind="once-overdue"})
+    for: 5m
+    annotations:
+      summary: "Job {{ $labels.name }} has not succeeded for one and a half periods"
+      description: >-
+        Check that cron starts the job. Run its command from the crontab in a terminal on one server. If the key is
+        taken, that prints the command to use. If you have removed the job, run: serf once -forget NAME
+
+# What only Prometheus can tell: whether it sees the agents.
 - name: serf
   rules:
   # Without targets, no other rule can fire. Only its past tells that a further job should have some.
@@ -137,52 +182,3 @@ groups:
       description: >-
         Start the agent, and let Prometheus reach its HTTP port. If the server is gone for good, run: serf force-leave
         -prune NODE
-  - alert: SerfHandlerFailed
-    expr: increase(serf_handler_errors_total[10m]) > 0
-    annotations:
-      summary: "Handler {{ $labels.command }} failed on {{ $labels.instance }}"
-      description: >-
-        Fix the cause, which 'serf history' shows on that server. The alert ends 10 minutes after the last failure.
-  - alert: SerfHandlerHangs
-    expr: serf_handler_unlimited_run_seconds > 600
-    annotations:
-      summary: "Handler {{ $labels.command }} has been running for over 10 minutes on {{ $labels.instance }}"
-      description: >-
-        End the handler's process on that server. The setting handler_timeout does that for later runs.
-  - alert: SerfEventsLost
-    expr: increase(serf_lost_events_total[10m]) > 0
-    annotations:
-      summary: "Events were lost on {{ $labels.instance }} ({{ $labels.reason }})"
-      description: >-
-        Read the agent's log, and send the events again if they are needed. The alert ends 10 minutes after the last
-        loss.
-  - alert: SerfReloadFailed
-    expr: serf_last_reload_successful == 0
-    for: 5m
-    annotations:
-      summary: "The configuration of {{ $labels.instance }} is not in effect"
-      description: >-
-        Run 'serf reload' on that server. Fix what it reports and repeat it, or restart the agent if a setting needs
-        that.
-  - alert: SerfPingsLost
-    expr: rate(serf_lost_pings_total[5m]) / rate(serf_probe_seconds_count[5m]) > 0.1
-    for: 10m
-    annotations:
-      summary: "Over 10% of the pings from {{ $labels.instance }} are lost"
-      description: >-
-        Let UDP through on the gossip port in both directions, or reduce the load on that server and its network.
-
-  # A node that was down has missed runs, so the latest time of any node counts. A success in the future is from a
-  # wrong clock, and would hide the delay until then.
-  - alert: SerfOnceOverdue
-    expr: >
-      time() - (
-        max by (job, name) (serf_once_last_success_timestamp_seconds < time() + 60)
-        or min by (job, name) (serf_once_first_seen_timestamp_seconds)
-      ) > 1.5 * max by (job, name) (serf_once_period_seconds)
-    for: 5m
-    annotations:
-      summary: "Job {{ $labels.name }} has not succeeded for {{ $value | humanizeDuration }}"
-      description: >-
-        Check that cron starts the job. Run its command from the crontab in a terminal on one server. If the key is
-        taken, that prints the command to use. If you have removed the job, run: serf once -forget NAME

@@ -93,10 +93,13 @@ internal sealed class NodeContext
     /// <summary>Milliseconds since 1970. Never negative, so that messages and files can hold it.</summary>
     public long WallTime => Math.Max(Effects.WallTime, 0);
 
-    /// <summary>The node is neither leaving nor shut down.</summary>
     /// <summary>The node is leaving for good, or has done so.</summary>
     public bool IsRetiring { get; set; }
 
+    /// <summary>The host has begun to end. The node may stay alive for long, until its jobs have finished.</summary>
+    public bool IsStopping { get; set; }
+
+    /// <summary>The node is neither leaving nor shut down.</summary>
     public bool IsAlive => State == LifecycleState.Alive;
 
     public bool HasLaterWork => _later.Count > 0;

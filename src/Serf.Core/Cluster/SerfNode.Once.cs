@@ -36,6 +36,9 @@ internal sealed partial class SerfNode
     /// <inheritdoc cref="OnceCoordinator.Stats"/>
     public IReadOnlyList<KeyValuePair<string, string>> OnceStats() => _once.Stats();
 
+    /// <inheritdoc cref="OnceCoordinator.HasKeys"/>
+    public bool HasOnceKeys() => _once.HasKeys;
+
     /// <inheritdoc cref="OnceCoordinator.VoterPair"/>
     public List<string> OnceVoterPair() => _once.VoterPair();
 }

@@ -55,6 +55,11 @@ internal sealed class HandlerCallbacks(
             router.Http?.Runs.Add(command, outcome, isRetriedJob: invocation.Lease is not null && !isOver);
         }
 
+        if (!outcome.IsFetched && isOver && invocation.Lease is null)
+        {
+            router.HandlerFailures.Record(invocation.Event, command, outcome.Failure);
+        }
+
         OnEnded(invocation, command, outcome, isOver);
     }
 

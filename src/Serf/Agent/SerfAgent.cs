@@ -11,6 +11,7 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Discovery;
 using Serf.Agent.Files;
 using Serf.Agent.Handlers;
+using Serf.Agent.Health;
 using Serf.Agent.Handlers.Output;
 using Serf.Agent.Invites;
 using Serf.Agent.Keys;
@@ -80,7 +81,7 @@ internal sealed class SerfAgent
     /// <summary>Opens the gossip sockets and creates the node. <see cref="Start"/> starts it.</summary>
     /// <exception cref="SerfException">See <see cref="StartStep.Node"/>.</exception>
     public SerfAgent(
-        AgentOptions options, AgentNetwork network, GossipKeys keys, AgentLog log, IMetrics metrics,
+        AgentOptions options, AgentNetwork network, GossipKeys keys, AgentLog log, AgentMetrics metrics,
         AgentNotices notices)
     {
         _log = log;
@@ -142,6 +143,9 @@ internal sealed class SerfAgent
         ReloadRequests = new ReloadRequests(notices, work => _loop.Post(work));
         AgentStats stats = new(options, _node, _effects, Handlers, LiveSettings, HasStore);
         _api = new ClientApi(options, _router, _tags, _leave, LiveSettings, ReloadRequests, stats, log, metrics);
+        AgentFaults faults = new(_router, LiveSettings, metrics);
+        _loop.Add(faults);
+        _router.Link.Results.FindFaults = faults.List;
         _router.Invites = InviteRegistry.Open(options, () => LiveSettings.Protection, keyring, _router, log);
         _effects.Intercept = keyring is null ? null : new InviteServer(_router.Invites, _mailbox).Intercept;
         MemberFile.Open(options.Config, _node, files, NewDiskRunner("members"));

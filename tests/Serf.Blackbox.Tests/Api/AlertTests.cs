@@ -43,12 +43,28 @@ public sealed class AlertTests : DeployCluster
         Require.Tool("prometheus");
         Require.Browser();
         Machine web1 = Scraped("web1");
-        Machine web2 = Scraped("web2");
+        Machine web2 = Scraped("web2", $"-event-handler=user:purge=test -e {PathOf("mended")}");
         string prometheus = StartPrometheus(web1);
         Browser browser = Keep(new Browser(PathOf("browser")));
         browser.Open(web1.Run("dashboard").Trim());
         string token = (string)JsonNode.Parse(web1.Run("dashboard", "-format=json"))!["token"]!;
         Ship(web1, "v1");
+        AwaitAll("", "");
+        browser.Photograph("healthy");
+
+        Assert.Equal(1, Anna(web1, "event", "-wait", "purge", "all").ExitCode);
+        web1.Run("once", "-every=2s", "report", "--", "true");
+        string settings = Path.Combine(web2.Folder, "99-typo.json");
+        File.WriteAllText(settings, "{");
+        Assert.Equal(1, web2.Cli("reload").ExitCode);
+        AwaitAll("handler-failed once-overdue reload-failed", "SerfHandlerFailed SerfOnceOverdue SerfReloadFailed");
+        browser.Photograph("faults");
+
+        Write("mended", "");
+        Assert.Equal(0, Anna(web1, "event", "-wait", "purge", "all").ExitCode);
+        web1.Run("once", "-forget", "report");
+        File.Delete(settings);
+        web2.Run("reload");
         AwaitAll("", "");
 
         Assert.Equal(2, web1.Cli("once", "backup@2026-01-01", "--", "false").ExitCode);
@@ -91,6 +107,37 @@ public sealed class AlertTests : DeployCluster
 
         static string Words(IEnumerable<JsonNode?> items, string key) =>
             string.Join(' ', items.Select(item => (string)item![key]!).Distinct().Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public void A_server_that_stops_is_not_ready_and_leaves_its_catch_up_to_the_next_agent()
+    {
+        Machine web1 = Scraped("web1");
+        Machine web2 = Scraped("web2", $"-event-handler=one:long,timeout:10m=touch {PathOf("begun")}; {Await("go")}");
+        Ship(web1, "v1");
+        Assert.Equal(0, Anna(web1, "event", "long").ExitCode);
+        Eventually.True("the job runs", Patience, () => File.Exists(PathOf("begun")));
+        using HttpPort port = new(web2.Address);
+
+        web2.Process.Send(Signal.Terminate);
+        Eventually.True("web2 is not ready", Patience, () => port.Get("/readyz").Status == 503);
+        Ship(web1, "v2");
+
+        Assert.Equal(1, web2.Cli("wait", "-ready", "-timeout=2s").ExitCode);
+        Assert.Equal("member-stopping", KindsOn(web1));
+        Assert.Equal("not-ready member-stopping", KindsOn(web2));
+        Assert.Null(TagOf(web2, "kept-failed"));
+        Assert.DoesNotContain("catches up", web1.Run("history"), StringComparison.Ordinal);
+
+        // Nobody has used serf once, so it does not matter that one of two voters is no majority.
+        Write("go", "");
+        web2.Process.WaitForExit(Patience);
+        Eventually.True("web2 has stopped", Patience, () => KindsOn(web1) == "member-stopped", () => KindsOn(web1));
+        Boot(web2);
+        AwaitRow(web1, 0, "app v2 v1 2 of 2");
+
+        static string KindsOn(Machine server) => string.Join(
+            ' ', JsonNode.Parse(server.Run("top", "-format=json"))!["alarms"]!.AsArray().Select(alarm => alarm!["kind"]));
     }
 
     [Fact]
@@ -205,9 +252,9 @@ public sealed class AlertTests : DeployCluster
 
     private static string Shipped(string name) => File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "dist", name));
 
-    private Machine Scraped(string name)
+    private Machine Scraped(string name, params string[] flags)
     {
-        Machine server = Prepare(name, Web);
+        Machine server = Prepare(name, [Web, .. flags]);
         Machine.Succeed(server.Init(HttpPort.Flag(server.Address)));
         return Boot(server);
     }

@@ -35,13 +35,16 @@ public sealed class HttpClientTests : BlackboxTest
 
     private string Queue => Port + "/v1/event/mail";
 
-    [Fact]
-    public async Task PostAsJsonAsync_sends_a_job_with_its_trace()
+    [Theory]
+    [InlineData("")]
+    [InlineData("?node=a")]
+    [InlineData("?node=a&delay=1ms")]
+    public async Task PostAsJsonAsync_sends_a_job_with_its_trace(string parameters)
     {
         using HttpClient client = new(new SocketsHttpHandler { UseProxy = false });
         client.DefaultRequestHeaders.Add("traceparent", Trace);
 
-        using HttpResponseMessage answer = await client.PostAsJsonAsync(Queue, 17, Cancel);
+        using HttpResponseMessage answer = await client.PostAsJsonAsync(Queue + parameters, 17, Cancel);
 
         Assert.Equal(HttpStatusCode.OK, answer.StatusCode);
         Assert.Matches($"\"payload\":\"17\".*\"traceparent\":\"{Trace}\"", AwaitRecorded("jobs", 1)[0]);

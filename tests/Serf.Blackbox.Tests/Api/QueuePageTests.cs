@@ -65,8 +65,7 @@ public sealed class QueuePageTests : CommandCluster
         browser.Click("#discard-all");
         browser.Click("#yes");
 
-        // The agent has no alarm for the handler of a plain event, so the page is not red.
-        browser.AwaitText("header.warned #handlers", "purge failed on web");
+        browser.AwaitText("header.alarm #handlers .bad", "purge failed on web");
         browser.Click("#handlers button");
         browser.AwaitText("#retry-hint", "serf event -retry=");
         Assert.Equal(("", ""), (browser.Text("#retry"), browser.Text("#compose")));

@@ -45,52 +45,19 @@ public sealed class MonitoringPageTests : BlackboxTest
         - { series: 'serf_jobs_alarm{instance="brief",queue="mended",kind="queue-failing"}', values: _x10 1x17 stale }
         - { series: 'serf_jobs_oldest_seconds{instance="good",queue="draining"}', values: 0+60x30 }
         - { series: 'serf_handler_failures_total{instance="good",command="retried"}', values: 0x25 1x5 }
-        - { series: 'serf_handler_errors_total{instance="bad",command="deploy"}', values: 0x25 1x5 }
-        - { series: 'serf_handler_errors_total{instance="good",command="deploy"}', values: 3x30 }
-        - { series: 'serf_handler_errors_total{instance="brief",command="deploy"}', values: 3x25 0x5 }
-        - { series: 'serf_handler_unlimited_run_seconds{instance="bad",command="deploy"}', values: 0+60x30 }
-        - { series: 'serf_handler_unlimited_run_seconds{instance="good",command="deploy"}', values: 0x20 0+60x9 }
-        - { series: 'serf_lost_events_total{instance="bad",reason="missed"}', values: 0x25 7x5 }
-        - { series: 'serf_lost_events_total{instance="good",reason="missed"}', values: 7x30 }
-        - { series: 'serf_last_reload_successful{instance="bad"}', values: 1x10 0x20 }
-        - { series: 'serf_last_reload_successful{instance="good"}', values: 1x30 }
-        - { series: 'serf_last_reload_successful{instance="brief"}', values: 1x27 0x2 }
-        - { series: 'serf_probe_seconds_count{instance="bad"}', values: 0+60x30 }
-        - { series: 'serf_probe_seconds_count{instance="good"}', values: 0+60x30 }
-        - { series: 'serf_probe_seconds_count{instance="brief"}', values: 0+60x30 }
-        - { series: 'serf_probe_seconds_count{instance="alone"}', values: 0x30 }
-        - { series: 'serf_lost_pings_total{instance="bad"}', values: 0+12x30 }
-        - { series: 'serf_lost_pings_total{instance="good"}', values: 0+3x30 }
-        - { series: 'serf_lost_pings_total{instance="brief"}', values: 0x25 30+30x4 }
-        - { series: 'serf_lost_pings_total{instance="alone"}', values: 0x30 }
-        - { series: 'serf_once_last_success_timestamp_seconds{instance="good",name="backup"}', values: 1x30 }
-        - { series: 'serf_once_last_success_timestamp_seconds{instance="brief",name="backup"}', values: 259200x30 }
-        - { series: 'serf_once_period_seconds{instance="good",name="backup"}', values: 86400x30 }
-        - { series: 'serf_once_period_seconds{instance="bad",name="stopped"}', values: 600x30 }
-        - { series: 'serf_once_last_success_timestamp_seconds{instance="bad",name="stopped"}', values: 60x30 }
-        - { series: 'serf_once_last_success_timestamp_seconds{instance="brief",name="stopped"}', values: 259200x30 }
-        - { series: 'serf_once_period_seconds{instance="bad",name="never"}', values: 600x30 }
-        - { series: 'serf_once_first_seen_timestamp_seconds{instance="bad",name="never"}', values: 120x30 }
-        - { series: 'serf_once_first_seen_timestamp_seconds{instance="good",name="never"}', values: _x28 1680x2 }
-        - { series: 'serf_once_period_seconds{instance="good",name="regular"}', values: 600x30 }
-        - { series: 'serf_once_first_seen_timestamp_seconds{instance="good",name="regular"}', values: 1x30 }
-        - { series: 'serf_once_last_success_timestamp_seconds{instance="good",name="regular"}', values: 1x9 600x9 1200x10 }
-        - { series: 'serf_once_last_success_timestamp_seconds{instance="brief",name="regular"}', values: 1x30 }
-        - { series: 'serf_once_period_seconds{instance="good",name="removed"}', values: 600x27 stale }
-        - { series: 'serf_once_last_success_timestamp_seconds{instance="good",name="removed"}', values: 1x27 stale }
-        """;
-
-    // These raise nothing. Within one cluster, each would end an alert of the series above.
-    private const string HidingSeries = """
-        - { series: 'serf_once_last_success_timestamp_seconds{instance="bad",name="backup"}', values: 0+60x30 }
-        - { series: 'serf_once_last_success_timestamp_seconds{instance="bad",name="stopped"}', values: 0+60x30 }
-        - { series: 'serf_once_period_seconds{instance="bad",name="never"}', values: 86400x30 }
+        - { series: 'serf_alarm{instance="bad",kind="handler-failed",name="deploy",member="web1"}', values: _x29 1x1 }
+        - { series: 'serf_alarm{instance="bad",kind="handler-hangs",name="user:deploy",member="web1"}', values: _x29 1x1 }
+        - { series: 'serf_alarm{instance="bad",kind="events-lost",member="web1"}', values: _x29 1x1 }
+        - { series: 'serf_alarm{instance="bad",kind="reload-failed",member="web1"}', values: _x10 1x20 }
+        - { series: 'serf_alarm{instance="bad",kind="reload-failed",member="web2"}', values: _x28 1x2 }
+        - { series: 'serf_alarm{instance="bad",kind="pings-lost",member="web1"}', values: _x10 1x20 }
+        - { series: 'serf_alarm{instance="bad",kind="once-overdue",name="stopped"}', values: _x10 1x20 }
         """;
 
     // The only alerts of each rule after 30 minutes.
     private static readonly (string Name, string Labels, string Summary)[] _alerts =
     [
-        ("SerfNotReady", "member: db0", "db0 has not joined its cluster"),
+        ("SerfNotReady", "member: db0", "db0 has not joined its cluster, or is leaving it"),
         ("SerfMemberFailed", "member: db1", "Member db1 has failed"),
         ("SerfMemberStopped", "member: db4", "Member db4 has stopped, and has not returned"),
         ("SerfClockWrong", "member: db6", "The clock of db6 is wrong"),
@@ -107,14 +74,13 @@ public sealed class MonitoringPageTests : BlackboxTest
         ("SerfQueueFailing", "queue: thumbs", "The jobs of queue thumbs keep failing, and none succeeds"),
         ("SerfQueueShared", "queue: twice", "Different commands share the jobs of queue twice on one node"),
         ("SerfQueueHasNoWorker", "queue: idle", "Queue idle has waiting jobs, and no worker takes them"),
+        ("SerfHandlerFailed", "name: deploy, member: web1", "A handler for deploy has failed on web1"),
+        ("SerfHandlerHangs", "name: 'user:deploy', member: web1", "The handler for user:deploy has been running for over 10 minutes on web1"),
+        ("SerfEventsLost", "member: web1", "Events were lost on web1"),
+        ("SerfReloadFailed", "member: web1", "The configuration of web1 is not in effect"),
+        ("SerfPingsLost", "member: web1", "Over 10% of the pings from web1 are lost"),
+        ("SerfOnceOverdue", "name: stopped", "Job stopped has not succeeded for one and a half periods"),
         ("SerfAgentDown", "job: serf, instance: bad", "Prometheus cannot scrape the agent at bad"),
-        ("SerfHandlerFailed", "instance: bad, command: deploy", "Handler deploy failed on bad"),
-        ("SerfHandlerHangs", "instance: bad, command: deploy", "Handler deploy has been running for over 10 minutes on bad"),
-        ("SerfEventsLost", "instance: bad, reason: missed", "Events were lost on bad (missed)"),
-        ("SerfReloadFailed", "instance: bad", "The configuration of bad is not in effect"),
-        ("SerfPingsLost", "instance: bad", "Over 10% of the pings from bad are lost"),
-        ("SerfOnceOverdue", "name: stopped", "Job stopped has not succeeded for 29m 0s"),
-        ("SerfOnceOverdue", "name: never", "Job never has not succeeded for 28m 0s"),
     ];
 
     private static readonly string _page = Path.Combine(Binaries.RepositoryRoot(), "docs", "monitoring.md");
@@ -140,20 +106,21 @@ public sealed class MonitoringPageTests : BlackboxTest
         string[] expressions = [.. Matches(_rules.Split("- name: serf\n")[0], "(?<=expr: ).*")];
 
         Assert.All(expressions, one => Assert.Matches("""^max by \([a-z, ]+\) \(serf_(jobs_)?alarm\{kind=~?"[a-z|-]+"\}\)$""", one));
+        Assert.Empty(Matches(_rules.Split("- name: serf\n")[1], Metric));
         Assert.Equal(kinds.Order(), expressions.SelectMany(one => one.Split('"')[1].Split('|')).Order());
     }
 
     [Theory]
-    [InlineData("serf", "serf-staging")]
-    [InlineData("serf-staging", "serf")]
-    public void A_healthy_cluster_hides_no_alert_of_another_with_the_same_names(string sick, string healthy)
+    [InlineData("serf")]
+    [InlineData("serf-staging")]
+    public void Each_alert_names_its_cluster(string sick)
     {
         static string InJob(string job, string series) =>
             Regex.Replace(series, """\{(job="serf",)?instance""", $$"""{job="{{job}}",instance""");
         string LabelsOf(string labels) => $"job: {sick}, {labels.Replace("job: serf, ", "", StringComparison.Ordinal)}";
 
         AssertAlerts(
-            $"{InJob(sick, Series)}\n{InJob(healthy, HidingSeries)}",
+            InJob(sick, Series),
             _alerts.GroupBy(alert => alert.Name).Select(rule =>
                 Expect(rule.Key, "30m", [.. rule.Select(alert => (LabelsOf(alert.Labels), alert.Summary))])));
     }

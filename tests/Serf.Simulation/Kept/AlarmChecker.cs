@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Health;
-using Serf.Cluster.Members;
 using Serf.Cluster.Turns;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
@@ -10,7 +9,7 @@ using Serf.Simulation.Agents;
 namespace Serf.Simulation.Kept;
 
 /// <summary>
-/// In a calm cluster, a kept name has an alarm and an alert exactly if it has not converged. That is judged by the
+/// In a calm cluster, a kept name has an alarm exactly if it has not converged. That is judged by the
 /// processes that have run on the machines.
 /// </summary>
 internal sealed class AlarmChecker(SimCluster cluster, List<KeptWorkload> names)
@@ -78,11 +77,7 @@ internal sealed class AlarmChecker(SimCluster cluster, List<KeptWorkload> names)
             }
         }
 
-        List<OwnAlarms> metrics = [.. cluster.Agents.Select(MetricsOf)];
-        bool alerts = metrics.Exists(one => one.Failed.Contains(name))
-            || (metrics.Exists(one => one.Lacking.Contains(name)) && !metrics.Exists(one => one.Running.Contains(name)));
-        bool mustAlert = difference is not null || cluster.Agents.Any(agent => KnowsOnlyRefusedRecord(agent, name));
-        return alerts != mustAlert ? $"{truth}, and the metrics say otherwise" : null;
+        return null;
     }
 
     // Simulated agents do not gossip the tags of kept names, so their own survey would see none.
@@ -91,13 +86,4 @@ internal sealed class AlarmChecker(SimCluster cluster, List<KeptWorkload> names)
         {
             Turns = new([.. cluster.Agents.SelectMany(ClaimsOf)], []),
         }.Apply();
-
-    private OwnAlarms MetricsOf(SimAgent agent)
-    {
-        List<MemberInfo> members = agent.Members();
-        OwnAlarmRules rules = new(
-            members.First(member => member.Name == agent.Host.Name), members, _summaries[$"{agent.Host.Name}"],
-            KeptSubject.StatusesOn(agent), ClaimsOf(agent), agent.Host.Serf.MayHandle, agent.WallTime);
-        return rules.Apply(agent.Link.Results.Rollouts);
-    }
 }

@@ -96,10 +96,7 @@ internal sealed class UserEventProcessor(
             return;
         }
 
-        // A target may have no room for another filter. That is of no concern to the releases that run large jobs.
-        bool dropsTrace = !trace.IsEmpty && name.Contains((byte)0)
-            && !new UserEvent(0, ByteString.Copy(name), null, coalesce: false).HasLargePayload;
-        ByteString marked = TracedName(message, MarkedName(message), dropsTrace ? default : trace);
+        ByteString marked = TracedName(message, MarkedName(message), trace);
         if (stored is not null)
         {
             ByteString wireName = marked.IsEmpty ? ByteString.Copy(name) : marked;
@@ -116,9 +113,7 @@ internal sealed class UserEventProcessor(
     }
 
     /// <summary>As <see cref="Send"/>, on a node with an event store, for a job whose delay is checked.</summary>
-    /// <param name="hasTarget">The job has more than a delay after its name.</param>
-    public void SendDelayed(
-        in EventOrder order, bool hasTarget, Action<EventId, EventRejection?> onCompleted, Instant now)
+    public void SendDelayed(in EventOrder order, Action<EventId, EventRejection?> onCompleted, Instant now)
     {
         UserEventMessage message = MessageOf(order);
         if ((Error(message) ?? node.Observer.RejectionOf(message.Name, order.Payload)) is { } rejection)
@@ -127,7 +122,7 @@ internal sealed class UserEventProcessor(
             return;
         }
 
-        ByteString marked = TracedName(message, MarkedName(message), hasTarget ? default : order.Trace);
+        ByteString marked = TracedName(message, MarkedName(message), order.Trace);
         SendStored(marked.IsEmpty ? order : order with { WireName = marked }, onCompleted, now);
     }
 

@@ -34,17 +34,22 @@ internal sealed class AlarmRules(
 
     public TurnReport Turns { get; init; } = TurnReport.Empty;
 
+    /// <summary>When the agent that applies the rules has started, in milliseconds since 1970.</summary>
+    public long StartedAt { get; init; }
+
     /// <returns>Failures come before their consequences.</returns>
     public List<Alarm> Apply()
     {
         List<Alarm> failed = FailedBatches();
+        List<Alarm> failedJobs = [.. FailedJobs()];
         return
         [
             .. failed,
             .. _closed.Select(UnrecordedFailure).OfType<Alarm>(),
             .. _runs.Select(runs => StoppedRollout([.. runs])).OfType<Alarm>(),
             .. _kept.Select(MissingVersion).OfType<Alarm>(),
-            .. FailedJobs(),
+            .. failedJobs,
+            .. new FaultAlarms(members, summaries).List(failedJobs),
         ];
 
         Alarm? MissingVersion(KeptStatus status) => VersionsOf(status)
@@ -68,7 +73,7 @@ internal sealed class AlarmRules(
 
     public List<Alarm> FailedBatches() => [.. _runs.SelectMany(runs => FailedRollouts([.. runs]))];
 
-    public VersionAlarms VersionsOf(KeptStatus status) => new(status, members, summaries, Turns, now);
+    public VersionAlarms VersionsOf(KeptStatus status) => new(status, members, summaries, Turns, StartedAt, now);
 
     /// <returns>Null if this node does not know the name.</returns>
     private VersionAlarms? VersionsOf(ByteString key) =>

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
@@ -22,6 +23,12 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
     private const ulong TrialType = 4;
     private const ulong BegunType = 5;
     private const ulong VoterType = 6;
+    private const ulong StateType = 7;
+    private const ulong FaultType = 8;
+
+    private const ulong StoppingFlag = 1;
+    private const ulong SettledFlag = 2;
+    private const ulong OnceFlag = 4;
 
     /// <summary>It may have run a rollout of which it has no record, as before an upgrade.</summary>
     public bool MayLackRecords { get; init; }
@@ -35,6 +42,21 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
 
     /// <inheritdoc cref="OnceCoordinator.VoterPair"/>
     public List<string> VoterPair { get; init; } = [];
+
+    /// <inheritdoc cref="NodeContext.IsStopping"/>
+    public bool IsStopping { get; init; }
+
+    /// <summary>It has run for so long that it has had the time to catch up.</summary>
+    public bool HasSettled { get; init; }
+
+    /// <summary>It knows a key or a job of <c>serf once</c>.</summary>
+    public bool UsesOnce { get; init; }
+
+    /// <inheritdoc cref="OnceTimeliness.Timely" path="/returns"/>
+    public List<ulong> TimelyJobs { get; init; } = [];
+
+    /// <summary>The most important first.</summary>
+    public List<NodeFault> Faults { get; init; } = [];
 
     /// <summary>The result is a summary, but perhaps not a whole one.</summary>
     public static bool IsIn(IReadOnlyList<HandlerResult> results) => results is [{ Command: ResultName }];
@@ -77,6 +99,14 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
             {
                 summary.VoterPair.Add(ByteText.FromBytes(fields.Text()));
             }
+            else if (type == StateType)
+            {
+                summary = summary.WithState(ref fields);
+            }
+            else if (type == FaultType)
+            {
+                summary.Faults.Add(NodeFault.Read(ref fields));
+            }
 
             if (fields.IsDamaged)
             {
@@ -101,6 +131,7 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
         }
 
         AppendUnfinished(entry, output);
+        AppendState(entry, output);
 
         // The records of many deploys would fill the answer.
         int recordsEnd = FailedRollouts.Count == 0 ? Limits.RunOutputSizeMax : Limits.RunOutputSizeMax * 3 / 4;
@@ -148,6 +179,43 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
             rollout.Write(entry);
             Append(BegunType, entry, output, SizeMax);
         }
+    }
+
+    private void AppendState(ByteBuffer entry, ByteBuffer output)
+    {
+        ulong flags = (IsStopping ? StoppingFlag : 0) | (HasSettled ? SettledFlag : 0) | (UsesOnce ? OnceFlag : 0);
+        Varint.Write(flags, entry);
+        Varint.Write((ulong)TimelyJobs.Count, entry);
+        foreach (ulong hash in TimelyJobs)
+        {
+            Varint.Write(hash, entry);
+        }
+
+        Append(StateType, entry, output, Limits.RunOutputSizeMax);
+
+        // Leaves room for the records.
+        int sizeMax = Math.Min(output.Length + (Limits.RunOutputSizeMax / 4), Limits.RunOutputSizeMax);
+        foreach (NodeFault fault in Faults)
+        {
+            fault.Write(entry);
+            Append(FaultType, entry, output, sizeMax);
+        }
+    }
+
+    private NodeSummary WithState(ref VarintReader fields)
+    {
+        ulong flags = fields.Number();
+        for (ulong count = fields.Number(OnceJobs.CountMax); count > 0; count--)
+        {
+            TimelyJobs.Add(fields.Number());
+        }
+
+        return this with
+        {
+            IsStopping = (flags & StoppingFlag) != 0,
+            HasSettled = (flags & SettledFlag) != 0,
+            UsesOnce = (flags & OnceFlag) != 0,
+        };
     }
 
     /// <returns>Whether it has had room.</returns>

@@ -22,6 +22,19 @@ internal static class Remedies
     public const string OfDisk = "Free space on that disk, or repair it. The agent then recovers by itself";
     public const string OfClock = "Set the clock there, for example with: timedatectl set-ntp true";
     public const string OfMissingVoters = "Start them. If most are gone for good: serf once -reset-voters";
+    public const string OfReload = "Mend the configuration. This says there what is wrong: serf reload";
+
+    public const string OfStoppingMember =
+        "It waits for its running jobs or commands, and begins no others. To see there what runs: serf handlers";
+
+    public const string OfLostPings =
+        "Let UDP through on the gossip port in both directions, or reduce the load on that server and its network";
+
+    public const string OfLostEvents =
+        "Read the agent's log, and send the events again if they are needed. This ends 10 minutes after the last loss";
+
+    public const string OfHangingHandler = "Kill its process. Give it the option timeout:, within which a long run "
+        + "raises no alarm. To see there what runs: serf handlers";
 
     public const string OfStalledQueue = "Kill the handler's process if it hangs. Give it the option timeout:, within "
         + "which a long job raises no alarm. To see on a worker what runs: serf handlers";
@@ -55,6 +68,15 @@ internal static class Remedies
         return $"Run it again on a server: serf once {key} -- COMMAND    "
             + $"If it was removed: serf once -forget {Word(failure.Name, "NAME")}";
     }
+
+    public static string OfOverdueJob(string job) =>
+        $"Check that cron starts it. If it was removed: serf once -forget {Word(job, "NAME")}";
+
+    /// <param name="id">Empty unless the run was for a user event.</param>
+    public static string OfFailedHandler(string id) => id.Length == 0
+        ? "This ends 10 minutes after the last failure. Mend the cause, which the agent's log shows"
+        : "This ends 10 minutes after the last failure. Or mend the cause, and run: "
+            + $"serf event -retry={Word(id, "ID")}";
 
     public static string OfMissing(List<string> nodes) => nodes is [{ } only]
         ? $"Start it, or repair its network. If it is gone for good: serf force-leave -prune {Word(only, "NODE")}"

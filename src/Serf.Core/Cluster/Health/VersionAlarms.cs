@@ -13,10 +13,11 @@ namespace Serf.Cluster.Health;
 /// <summary>
 /// The part of the <see cref="AlarmRules"/> that compares what is wanted of one kept name with what the nodes have.
 /// </summary>
+/// <param name="startedAt">See <see cref="AlarmRules.StartedAt"/>.</param>
 /// <inheritdoc cref="AlarmRules" path="/param"/>
 internal sealed class VersionAlarms(
     KeptStatus status, List<MemberInfo> members, SortedDictionary<string, NodeSummary> summaries, TurnReport turns,
-    long now)
+    long startedAt, long now)
 {
     private const int NameCountMax = 3;
 
@@ -91,9 +92,13 @@ internal sealed class VersionAlarms(
             return false;
         }
 
-        // A node that has just joined or returned gets a minute to catch up.
-        long since = members.Find(member => $"{member.Name}" == node.Name)?.Since ?? 0;
-        return Math.Abs(now - since) > RunRecorder.RecentMilliseconds;
+        // It counts as one that has stopped, and catches up after its next start.
+        if (summaries.GetValueOrDefault(node.Name) is { IsStopping: true })
+        {
+            return false;
+        }
+
+        return !IsNew(node.Name);
     }
 
     /// <param name="hasAlarm">True for a node whose failure has an alarm of its own.</param>
@@ -194,6 +199,21 @@ internal sealed class VersionAlarms(
     }
 
     private static bool Differs(KeptNode node) => node.State is not (KeptNode.Current or KeptNode.Down);
+
+    // A node that has just joined or returned gets a minute to catch up.
+    private bool IsNew(string node)
+    {
+        long since = members.Find(member => $"{member.Name}" == node)?.Since ?? 0;
+
+        // An agent sees all members join when it starts, so they must say themselves whether they are new.
+        if (Math.Abs(since - startedAt) <= RunRecorder.RecentMilliseconds
+            && summaries.GetValueOrDefault(node) is { HasSettled: true })
+        {
+            return false;
+        }
+
+        return Math.Abs(now - since) <= RunRecorder.RecentMilliseconds;
+    }
 
     // Neither the kept version nor the last rollout, whose filter may be wider, is for this member.
     private bool IsUnselected(string node)

@@ -114,7 +114,11 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock, Func<string?>
         List<KeptStatus> kept = node.KeptStatuses(clock.Now);
         List<string> agents = members.FindAll(IsLiveAgent).ConvertAll(static member => member.Name.ToString());
         TurnReport turns = _hasAskedTurns ? TurnReport.Of(_turns, agents, _keptBefore, kept) : TurnReport.Empty;
-        AlarmRules rules = new(members, _summaries, kept, node.MayHandle, clock.WallTime) { Turns = turns };
+        AlarmRules rules = new(members, _summaries, kept, node.MayHandle, clock.WallTime)
+        {
+            Turns = turns,
+            StartedAt = node.LocalMember.Since,
+        };
         _last = rules.Report(unanswered);
         _keptBefore = [];
 
@@ -145,9 +149,14 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock, Func<string?>
             Missing = members.FindAll(member => member.IsExpected && member.Name != node.Name).ConvertAll(AsMissing),
             DiskErrors = node.Health.DiskErrors(),
             WrongClocks = node.Health.WrongClocks(clock.Now),
-            MissingVoters = node.OnceStats().FirstOrDefault(static one => one.Key == "missing_voters").Value,
+            MissingVoters = MissingVoters(),
         }.List();
     }
+
+    // Most clusters never use serf once, and lose nothing while it could not run.
+    private string? MissingVoters() => _summaries.Values.Any(static summary => summary.UsesOnce)
+        ? node.OnceStats().FirstOrDefault(static one => one.Key == "missing_voters").Value
+        : null;
 
     private static MissingMember AsMissing(MemberInfo member) =>
         new($"{member.Name}", member.Status == MemberStatus.Failed, member.Since, member.Reason);

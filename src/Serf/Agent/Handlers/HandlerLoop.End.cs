@@ -88,7 +88,7 @@ internal sealed partial class HandlerLoop
             queue is { TakesJobs: true, Running: UserEvent heldJob } ? heldJob.Id.ToString() : "")
         {
             BegunAt = queue.BegunAt,
-            HasJobTimeout = queue is { TakesJobs: true, Running: UserEvent run }
+            HasTimeout = queue.Running is { } run
                 && (queue.OptionsFor(run).Timeout?.TotalMilliseconds ?? timeoutMilliseconds) > 0,
             WithFiles = queue.Claim?.Event.Id,
             Queues = queue.SlotNumber == 0 ? queue.Slot?.Names : null,

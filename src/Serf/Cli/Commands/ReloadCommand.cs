@@ -19,8 +19,7 @@ internal sealed class ReloadCommand(FlagSet flags) : ClientCommand(flags)
           result. Exits with 0 if the whole configuration is in effect, with 1 if the
           reload failed, or with 2 if some settings were refused or need a restart.
 
-          Persistent handlers keep running. A warning names each one whose program has
-          changed on disk, and says how to replace it.
+          Each persistent handler gets a new process after its current event or job.
 
         Options:
 

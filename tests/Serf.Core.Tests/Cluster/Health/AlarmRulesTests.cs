@@ -519,6 +519,24 @@ public sealed class AlarmRulesTests
         Assert.Empty(Alarms());
     }
 
+    [Theory]
+    [InlineData(12_000, true, false, true)]
+    [InlineData(12_000, false, false, false)]
+    [InlineData(12_000, true, true, false)]
+    [InlineData(900_000, true, false, false)]
+    public void An_agent_that_has_just_started_takes_no_settled_member_for_new(
+        long uptime, bool hasSettled, bool isStopping, bool hasAlarm)
+    {
+        Node("web1");
+        _members[0] = _members[0] with { Since = Now - 11_000 };
+        _summaries["web1"] = NodeSummary.In([new NodeSummary([], []) { HasSettled = hasSettled, IsStopping = isStopping }.ToResult()])!;
+        KeepV1(isUnfinished: false, new KeptNode("web1", KeptNode.Pending, ""));
+
+        AlarmRules rules = new(_members, _summaries, _kept, (_, _) => true, Now) { StartedAt = Now - uptime };
+
+        Assert.Equal(hasAlarm, rules.Apply().Exists(alarm => alarm.Kind == Alarm.Version));
+    }
+
     [Fact]
     public void A_job_that_its_user_has_interrupted_was_stopped()
     {

@@ -165,6 +165,24 @@ public sealed class JobMarkerTests
         Assert.True(!isKept || EventTarget.In(job.WireName).Selects(_name, Tags.Empty));
     }
 
+    [Fact]
+    public void A_trace_is_no_filter_of_a_target_that_has_all_its_filters()
+    {
+        const string Trace = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
+        ClusterWorld world = Cluster("one:queue=work", ProgramRelease.Parse("1.24.0"));
+        EventTarget target = EventTarget.Of(
+            [world.Hosts[0].Serf.Name],
+            [.. Enumerable.Range(0, EventTarget.TagCountMax).Select(static number =>
+                KeyValuePair.Create(ByteString.FromText($"t{number}"), ByteString.FromText(".*")))]);
+
+        world.Hosts[1].Serf.SendUserEvent(
+            target.AddTo(_name).Span, [1], false, 0, static (_, _) => { }, world.Now, trace: ByteString.FromText(Trace));
+        world.Run(2);
+
+        UserEvent job = Assert.Single(world.Hosts[0].Delivered.OfType<UserEvent>());
+        Assert.Equal((Trace, target.Bytes, true), (job.Trace, job.Target!.Bytes, job.IsForThisNode));
+    }
+
     [Theory]
     [InlineData("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-0")]
     [InlineData("00-0af7651916cd43dd8448eb211c80319c-b7ad6b716920333\0-01")]

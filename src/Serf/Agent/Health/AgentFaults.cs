@@ -1,0 +1,62 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Lifecycle;
+using Serf.Agent.Telemetry;
+using Serf.Cluster.Health;
+using Serf.Host;
+using Serf.Hosts;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Agent.Health;
+
+/// <summary>
+/// Finds what is wrong with this agent, for its summary (<c>docs/protocol/alarms.md#faults-of-one-node</c>). On the
+/// node thread.
+/// </summary>
+internal sealed class AgentFaults(EventRouter router, LiveSettings settings, AgentMetrics metrics) : ILoopTimer
+{
+    private const long RunMillisecondsMax = 10 * 60_000;
+
+    private readonly LossTrends _trends = new();
+
+    public Instant NextDeadline { get; private set; } = MonotonicClock.Now + LossTrends.PingWindow;
+
+    public void Advance(Instant now)
+    {
+        ulong lostCount = router.Node.LostEventCount + router.Node.LostJobCount + (ulong)router.Handlers.DroppedCount;
+        _trends.RecordLostEvents(lostCount, now);
+        if (now >= NextDeadline)
+        {
+            NextDeadline = now + LossTrends.PingWindow;
+            MetricInterval totals = metrics.Totals(out _);
+            _trends.RecordPings(totals[Metric.ProbeTime.Index].Count, totals[Metric.PingLost.Index].Count);
+        }
+    }
+
+    /// <returns>The most important first.</returns>
+    public List<NodeFault> List()
+    {
+        Instant now = MonotonicClock.Now;
+        List<NodeFault> faults = [];
+        if (settings.LastReload?["result"u8].ToString() is { } result and not ReloadReply.Ok)
+        {
+            string reason = result == ReloadReply.Partial ? "was incomplete" : "has failed";
+            faults.Add(new(Alarm.ReloadFailed, reason: "the last reload " + reason));
+        }
+
+        _trends.AddTo(faults, now);
+        foreach (HandlerState handler in router.Handlers.List())
+        {
+            if (handler is { IsRunning: true, HasTimeout: false }
+                && Environment.TickCount64 - handler.BegunAt > RunMillisecondsMax)
+            {
+                faults.Add(new(Alarm.HandlerHangs, handler.Events, "a run has lasted for over 10 minutes"));
+            }
+        }
+
+        router.HandlerFailures.AddTo(faults, now);
+        return faults;
+    }
+}
