@@ -84,6 +84,19 @@ public sealed class FilterTests : CommandCluster
     }
 
     [Fact]
+    public void A_named_node_without_a_handler_also_counts_for_whoever_asks_later()
+    {
+        Agent one = Node("one", null, $"-event-handler=user:mark={Mark}");
+        Agent two = Node("two", one);
+        string id = one.Run("event", "-print-id", "-node=one,two", "mark").Trim();
+        using HttpPort port = new(one.Address);
+
+        AssertEnds(1, "(?s)two: no handler.*1 of 2", one.Cli("history", $"-id={id}", "-follow"));
+        AssertEnds(1, "(?s)two: no handler.*1 of 2", two.Cli("event", $"-retry={id}"));
+        Assert.Equal(424, port.Get($"/v1/events/{id}?wait=30s").Status);
+    }
+
+    [Fact]
     public void A_named_node_that_a_filter_leaves_out_is_an_error()
     {
         Agent one = Pair("env=prod", "env=preprod");

@@ -168,7 +168,7 @@ internal sealed class EventOutcome(Expectation expectation)
         }
 
         // A job needs no particular node.
-        if (report.State == RunState.NoHandler && _named.Contains(node) && !_isJob)
+        if (report.State == RunState.NoHandler && (report.IsNamed || _named.Contains(node)) && !_isJob)
         {
             return NodeOutcome.Failed;
         }

@@ -81,6 +81,11 @@ internal sealed record EventReport(
     /// </summary>
     public bool IsForJob { get; init; }
 
+    /// <summary>
+    /// The node has no handler, although the sender has named it. Other nodes do not receive this field.
+    /// </summary>
+    public bool IsNamed { get; init; }
+
     /// <summary>The results end with the runs that decide the job.</summary>
     public bool DecidesJob => HasRunJob || (IsJob && State == RunState.Ended);
 

@@ -190,8 +190,17 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     public void FollowJob() => (IsJob, IsForJob) = (true, true);
 
     /// <summary>Passes a report on to the client.</summary>
-    public void Tell(ByteString name, EventReport report) =>
+    public void Tell(ByteString name, EventReport report)
+    {
+        // The names in the steps of a rollout are the planner's choice, not the user's.
+        if (report.State == RunState.NoHandler && Target is { Keep: null } target && target.Rollout == default
+            && target.Names(name))
+        {
+            report = report with { IsNamed = true };
+        }
+
         Sink.Reported(name, IsForJob ? report with { IsForJob = true } : report);
+    }
 
     /// <summary>Begins a new round at once.</summary>
     public void AskAnew(Instant now)

@@ -113,7 +113,6 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             Style.PrintTotal(context, total, isJson);
         }
 
-
         // The usual error would blame a lack of free nodes, perhaps beside an idle one.
         if (isOver && Verdict == OutcomeVerdict.JobQueued && WaitingJobNotices.ErrorOf(client, request.Id) is { } error)
         {
@@ -238,9 +237,9 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     }
 
     // The last run of each handler, unless the first one succeeded.
-    private static EventReport UpdatesOf(EventReport report) => report with
+    private static EventReport UpdatesOf(EventReport report, bool isIdle) => report with
     {
-        State = report.IsCounted ? report.State : RunState.Ended,
+        State = isIdle ? RunState.Ended : report.State,
         Results = report.LastResults.FindAll(static result => result.Attempt > 1 || !result.IsSuccess),
     };
 
@@ -366,7 +365,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             return;
         }
 
-        foreach (string line in Lines(node, isRetry ? UpdatesOf(report) : report, isRetry))
+        foreach (string line in Lines(node, isRetry ? UpdatesOf(report, isIdle) : report, isRetry))
         {
             context.Output.Write(_erase + VisibleText.Of(line) + "\n");
         }
