@@ -60,8 +60,9 @@ internal sealed class TagFilters(IReadOnlyList<KeyValuePair<ByteString, ByteStri
     }
 
     /// <summary>
-    /// Finds a filter that seems to be meant for a part of a value: it is one item of a member's list, or it selects
-    /// nobody and is a part of a member's value. Also applies <see cref="FindDropped"/>.
+    /// Finds a filter that matches only a part of a member's value, and seems to be meant for that: the part is one
+    /// item of a list, or the filter has anchors of its own, or it selects nobody. Also applies
+    /// <see cref="FindDropped"/>.
     /// </summary>
     /// <param name="nodes">The nodes that the event names; empty for all.</param>
     /// <param name="members">Those that could get the event.</param>
@@ -159,24 +160,75 @@ internal sealed class TagFilters(IReadOnlyList<KeyValuePair<ByteString, ByteStri
     private static bool IsGroupContent(string inner) =>
         Re2Regex.TryCreate(ByteText.ToBytes(inner), anchored: false, out _, out _);
 
-    private sealed record Filter(ByteString Tag, string Expression, Re2Regex Whole, Func<string, string, string> Spell)
+    // "^web" and "web$" make sense only to somebody who expects a match of a part. "[^x]" and "\$" are no anchors.
+    private static bool HasAnchor(string expression)
+    {
+        bool isInClass = false;
+        for (int index = 0; index < expression.Length; index++)
+        {
+            switch (expression[index])
+            {
+                case '^' or '$' when !isInClass:
+                    return true;
+                case '[' or ']':
+                    isInClass = expression[index] == '[';
+                    break;
+                case '\\':
+                    index++;
+                    break;
+                default:
+                    break;
+            }
+        }
+
+        return false;
+    }
+
+    private sealed class Filter(ByteString tag, string expression, Re2Regex whole, Func<string, string, string> spell)
     {
         public string? NarrowingOf(ByteString member, string value, bool selectsAny)
         {
-            if (Matches(value) || (selectsAny && !Array.Exists(value.Split(_itemSeparators), Matches)))
+            if (Matches(value))
             {
                 return null;
             }
 
-            string tag = Tag.ToString();
-            string group = Expression.Contains('|', StringComparison.Ordinal) ? $"({Expression})" : Expression;
-            bool isItem = Array.Exists(value.Split(','), Matches) && !Expression.AsSpan().ContainsAny('^', '$');
-            string wider = isItem ? $"(.*,)?{group}(,.*)?" : $".*{group}.*";
-            return $"{Spell(tag, Expression)} must match the whole value, and leaves out {member} ({tag}={value}). "
-                + $"To select that too, write {Spell(tag, wider)}"
-                + (selectsAny ? $". To leave it out, write {Spell(tag, Anchor(Expression))}" : "");
+            // "prod" leaves out "preprod", as it is meant to.
+            if (selectsAny && !HasAnchor(expression) && !Array.Exists(value.Split(_itemSeparators), Matches))
+            {
+                return null;
+            }
+
+            string name = tag.ToString();
+            string error = $"{spell(name, expression)} must match the whole value, and leaves out {member} "
+                + $"({name}={value}). To select that too, write {spell(name, Widen(value))}";
+            return selectsAny ? $"{error}. To leave it out, write {spell(name, Narrow())}" : error;
         }
 
-        private bool Matches(string value) => Whole.Matches(ByteText.ToBytes(value));
+        private string Narrow() => expression switch
+        {
+            _ when expression.Contains('|', StringComparison.Ordinal) => Anchor(expression),
+            ['^', .. string rest] => Anchor(rest),
+            [.., not '\\', '$'] => Anchor(expression[..^1]),
+            _ => Anchor(expression),
+        };
+
+        private string Widen(string value)
+        {
+            string group = expression.Contains('|', StringComparison.Ordinal) ? $"({expression})" : expression;
+            if (!HasAnchor(expression) && Array.Exists(value.Split(','), Matches))
+            {
+                return $"(.*,)?{group}(,.*)?";
+            }
+
+            return group switch
+            {
+                ['^', ..] => $"{group}.*",
+                [.., not '\\', '$'] => $".*{group}",
+                _ => $".*{group}.*",
+            };
+        }
+
+        private bool Matches(string value) => whole.Matches(ByteText.ToBytes(value));
     }
 }

@@ -32,6 +32,12 @@ public sealed class TagFiltersTests
     [InlineData("web|lb", "web/db,lb", "(.*,)?(web|lb)(,.*)?")]
     [InlineData("(^|,)web(,|$)", "web/web,db", ".*((^|,)web(,|$)).*")]
     [InlineData("^web$", "web/web,db", null)]
+    [InlineData("^web", "web/webmail", "^web.*")]
+    [InlineData("prod$", "prod/preprod", ".*prod$")]
+    [InlineData("^web|^db", "web/db1", ".*(^web|^db).*")]
+    [InlineData("^web", "web/myweb", null)]
+    [InlineData("web[^-]", "web1/web10", null)]
+    [InlineData(@"a\$", "a$/a$b", null)]
     public void A_filter_for_a_part_of_a_value_gets_one_that_selects_it(string expression, string values, string? wider)
     {
         List<(ByteString Name, Tags Tags)> members =
@@ -45,6 +51,18 @@ public sealed class TagFiltersTests
             Assert.Contains($"To select that too, write <{wider}>", error, StringComparison.Ordinal);
             Assert.True(EventTarget.Of([], new TagFilters(Role(wider)).Anchored).Selects(default, members[^1].Tags));
         }
+    }
+
+    [Theory]
+    [InlineData("^web", "webmail")]
+    [InlineData("web$", "myweb")]
+    public void One_anchor_is_completed_for_whoever_means_the_whole_value(string expression, string other)
+    {
+        List<(ByteString Name, Tags Tags)> members = [(default, Tags.From(Role("web"))), (default, Tags.From(Role(other)))];
+
+        string? error = new TagFilters(Role(expression)).FindNarrowing([], members, static (_, text) => text);
+
+        Assert.EndsWith("To leave it out, write ^web$", error, StringComparison.Ordinal);
     }
 
     [Fact]
