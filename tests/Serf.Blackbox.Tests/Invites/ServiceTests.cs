@@ -1,6 +1,7 @@
 using System;
 using System.IO;
 using System.Linq;
+using System.Text;
 using Serf.Blackbox.Harness;
 using Xunit;
 
@@ -160,6 +161,51 @@ public sealed class ServiceTests : InviteTest
         Machine.Fail(machine.Try("newer/serf install"), correction, "Nothing was changed");
 
         machine.Run($"cmp serf {Program}");
+    }
+
+    [Theory]
+    [InlineData("ExecStart=\nExecStart=/usr/local/bin/serf agent \\\n# two seeds\n -retry-join a b", "-retry-join=b")]
+    [InlineData("Environment='SEEDS=a b'\nExecStart=\nExecStart=nice serf agent -retry-join $SEEDS", "-retry-join=b")]
+    [InlineData("ExecStart=\nExecStart=serf agent -config-file=%E/wide.conf", "wide.conf")]
+    [InlineData("Environment=A=1 SERF_AGENT_ENCRYPT=key", "did you mean SERF_AGENT_ENCRYPT_KEY")]
+    [InlineData("EnvironmentFile=-/etc/*.env", "SERF_AGENT_COLOUR")]
+    public void An_upgrade_checks_what_the_drop_ins_give_the_agent(string lines, string correction)
+    {
+        ServiceMachine machine = WithDropIn(lines);
+        File.WriteAllText(machine.PathOf("etc/more.env"), "SERF_AGENT_COLOUR=red\n");
+        File.WriteAllBytes(machine.PathOf("etc/wide.conf"), Encoding.Unicode.GetBytes("{}"));
+
+        Machine.Fail(machine.Try("newer/serf install"), correction, "Nothing was changed");
+
+        machine.Run($"cmp serf {Program}");
+    }
+
+    [Theory]
+    [InlineData("ExecStart=\nExecStart=serf agent -config-dir=%E/serf \"-event-handler=user=echo 100%% $$HOME\"")]
+    [InlineData("Environment='TAG=a=b c'\nExecStart=\nExecStart=serf agent -config-dir=/etc/serf -tag=${TAG} $UNSET")]
+    [InlineData("Environment=SERF_AGENT_OLD=1\nUnsetEnvironment=SERF_AGENT_OLD")]
+    [InlineData("[Unit]\nEnvironment=SERF_AGENT_OLD=1")]
+    public void An_upgrade_reads_quotes_and_variables_as_systemd_does(string lines) =>
+        WithDropIn(lines).Run($"newer/serf install; cmp newer/serf {Program}");
+
+    [Theory]
+    [InlineData("", "-retry-join a b", "-retry-join=b")]
+    [InlineData("SERF_AGENT_COLOUR=red", "", "SERF_AGENT_COLOUR")]
+    public void An_upgrade_checks_the_running_agent_if_a_script_starts_it(string variable, string flags, string correction)
+    {
+        ServiceMachine machine = WithDropIn("ExecStart=\nExecStart=/opt/start-serf");
+
+        // A shell stands in for an agent of release 1.24, until the end of its input.
+        CliResult result = machine.Try($"""
+            echo 'echo $$ >/run/old; read -r line' >agent
+            ( until [ -s /run/old ]; do sleep 0.1; done
+              sed -i "1a echo MainPID=$(cat /run/old)" bin/systemctl
+              newer/serf install >&2 || touch refused
+            ) | {variable} sh agent {flags} || :
+            [ ! -e refused ]
+            """);
+
+        Machine.Fail(result, correction, "The running agent", "Nothing was changed");
     }
 
     [Fact]
@@ -418,6 +464,14 @@ public sealed class ServiceTests : InviteTest
     }
 
     private static string Node(string name) => $"-node={name} -bind={NextAddress()}:{Agent.GossipPort}";
+
+    private ServiceMachine WithDropIn(string lines)
+    {
+        ServiceMachine machine = Bare();
+        machine.Run($"./serf init -service {Node("web1")}");
+        File.WriteAllText(machine.PathOf("etc/systemd/system/serf.service.d/override.conf"), $"[Service]\n{lines}\n");
+        return machine;
+    }
 
     private ServiceMachine Bare(string name = "web1")
     {

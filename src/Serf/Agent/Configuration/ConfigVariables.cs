@@ -34,7 +34,6 @@ internal static class ConfigVariables
     public static AgentConfig Load(AgentMachine machine, AgentConfig later, ConfigWarnings warnings)
     {
         AgentConfig config = new();
-        List<string> known = Settings.All.ConvertAll(NameOf);
         foreach (Setting setting in Settings.All)
         {
             string name = NameOf(setting);
@@ -45,6 +44,14 @@ internal static class ConfigVariables
             }
         }
 
+        RefuseUnknown(machine);
+        return config;
+    }
+
+    /// <exception cref="SerfException">A variable has the prefix, but is no setting.</exception>
+    public static void RefuseUnknown(AgentMachine machine)
+    {
+        List<string> known = Settings.All.ConvertAll(NameOf);
         foreach (string name in machine.VariableNames())
         {
             if (name.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase) && !known.Contains(name)
@@ -54,8 +61,6 @@ internal static class ConfigVariables
                 throw new SerfException(ErrorOfUnknown(name, known));
             }
         }
-
-        return config;
     }
 
     /// <summary>Reads a variable that has a name of its own, such as <c>SERF_ENCRYPT_KEY</c>.</summary>

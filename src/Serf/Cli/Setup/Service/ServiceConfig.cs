@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
-using System.Text;
 using Serf.Agent.Configuration;
 using Serf.Agent.Lifecycle;
 using Serf.Cli.Commands;
@@ -14,107 +13,51 @@ namespace Serf.Cli.Setup.Service;
 /// <summary>Runs <c>agent -check</c> with the flags, variables and directory that the service's agent gets.</summary>
 internal static class ServiceConfig
 {
-    private const string DefaultsPath = "/etc/default/serf";
     private const uint PrivateDirectory = 0b111_000_000;
 
     /// <exception cref="SerfException">The agent of this release would not start.</exception>
     public static AgentOptions Check(ServiceUnit unit, ServiceManager manager)
     {
-        NodePlace place = unit.Place;
-        Dictionary<string, string> variables = Variables(unit, manager);
+        UnitSettings settings = new(unit, manager);
 
         // systemd makes these directories only at the first start, and then gives them to the unit's user.
         if (!unit.IsUser)
         {
-            _ = Libc.MakeDirectory(place.StateDirectory, PrivateDirectory);
-            ServiceFiles.MakeDirectory(Path.GetDirectoryName(place.SocketPath)!);
+            _ = Libc.MakeDirectory(unit.Place.StateDirectory, PrivateDirectory);
+            ServiceFiles.MakeDirectory(Path.GetDirectoryName(unit.Place.SocketPath)!);
         }
 
-        return AgentSetup.Check(Arguments(unit, variables, isCheck: true), AgentMachine.Local with
+        if (settings.AgentWords is null)
         {
-            Variable = name => variables.GetValueOrDefault(name),
-            VariableNames = () => [.. variables.Keys],
-        });
+            CheckRunningAgent(manager);
+        }
+
+        return AgentSetup.Check(Arguments(unit, settings, isCheck: true), MachineWith(settings.Variables));
     }
 
     /// <summary>The settings of the machine's service from its files and flags, without checks.</summary>
     public static AgentOptions Load(CliContext context) => AgentOptions.Load(
-        Arguments(ServiceUnit.OfMachine, Variables(ServiceUnit.OfMachine, new(isUser: false, context)), isCheck: false),
+        Arguments(ServiceUnit.OfMachine, new(ServiceUnit.OfMachine, new(isUser: false, context)), isCheck: false),
         SetupFiles.Machine);
 
-    /// <summary>Splits at whitespace, with quotes and backslashes, as systemd does.</summary>
-    public static List<string> Split(string text)
+    private static AgentMachine MachineWith(Dictionary<string, string> variables) => AgentMachine.Local with
     {
-        List<string> words = [];
-        StringBuilder? word = null;
-        char quote = '\0';
-        for (int index = 0; index < text.Length; index++)
-        {
-            char letter = text[index];
-            if (quote == '\0' && char.IsWhiteSpace(letter))
-            {
-                words.AddRange(word is null ? [] : [word.ToString()]);
-                word = null;
-                continue;
-            }
+        Variable = name => variables.GetValueOrDefault(name),
+        VariableNames = () => [.. variables.Keys],
+    };
 
-            word ??= new();
-            if (quote == '\0' ? letter is '"' or '\'' : letter == quote)
-            {
-                quote = quote == '\0' ? letter : '\0';
-            }
-            else
-            {
-                word.Append(letter == '\\' && quote != '\'' && index + 1 < text.Length ? text[++index] : letter);
-            }
+    // The unit starts a script, so only the process shows what that passes on. It has overwritten its secret flags,
+    // which therefore cannot be used for more.
+    private static void CheckRunningAgent(ServiceManager manager)
+    {
+        string process = "/proc/" + manager.Property("MainPID");
+        if (ServiceFiles.Read(process + "/cmdline").Split('\0') is not [_, "agent", .. string[] words, ""])
+        {
+            return;
         }
 
-        words.AddRange(word is null ? [] : [word.ToString()]);
-        return words;
-    }
-
-    /// <summary>Reads a file for <c>EnvironmentFile=</c>, in which only a quote at a value's start counts.</summary>
-    public static void ReadFile(string text, Dictionary<string, string> variables)
-    {
-        foreach (string line in text.Replace("\\\n", "", StringComparison.Ordinal).Split('\n'))
-        {
-            if (line.Trim().Split('=', 2) is [[not ('#' or ';'), ..] name, string rest])
-            {
-                string value = rest.Trim();
-                variables[name.Trim()] = value is ['"' or '\'', ..] ? string.Join(' ', Split(value)) : value;
-            }
-        }
-    }
-
-    private static AgentArguments Arguments(ServiceUnit unit, Dictionary<string, string> variables, bool isCheck)
-    {
-        NodePlace place = unit.Place;
-        AgentFlags flags = new();
-        string[] first = ConfigFile.IsDirectory(place.ConfigDirectory) ? ["-config-dir=" + place.ConfigDirectory] : [];
-        string[] words = [.. first, .. Split(variables.GetValueOrDefault("SERF_ARGS", ""))];
-        if ((flags.Set.Parse(words) ?? (isCheck ? new StrayWords(flags.Set, words).OfArguments() : null)) is { } error)
-        {
-            throw new SerfException($"SERF_ARGS in {DefaultsPath}: {error}");
-        }
-
-        // Relative paths start there. No later step of a command uses this process's directory.
-        if (!unit.IsUser && ConfigFile.IsDirectory(place.StateDirectory))
-        {
-            Environment.CurrentDirectory = place.StateDirectory;
-        }
-
-        return flags.Read();
-    }
-
-    private static Dictionary<string, string> Variables(ServiceUnit unit, ServiceManager manager)
-    {
         Dictionary<string, string> variables = new(StringComparer.Ordinal);
-        if (!unit.IsUser && unit.Origin != UnitOrigin.Operator)
-        {
-            variables["SERF_EVENT_STORE"] = unit.Place.StateDirectory + "/events";
-        }
-
-        foreach (string entry in Split(manager.Property("Environment")))
+        foreach (string entry in ServiceFiles.Read(process + "/environ").Split('\0'))
         {
             if (entry.Split('=', 2) is [string name, string value])
             {
@@ -122,7 +65,46 @@ internal static class ServiceConfig
             }
         }
 
-        ReadFile(unit.IsUser ? "" : ServiceFiles.Read(DefaultsPath), variables);
-        return variables;
+        try
+        {
+            _ = Parse(words, isCheck: true);
+            ConfigVariables.RefuseUnknown(MachineWith(variables));
+        }
+        catch (SerfException exception)
+        {
+            throw new SerfException(
+                $"{exception.Message}. The running agent has that from the service's script: correct it, and restart");
+        }
+    }
+
+    private static AgentArguments Arguments(ServiceUnit unit, UnitSettings settings, bool isCheck)
+    {
+        string usual = "-config-dir=" + unit.Place.ConfigDirectory;
+        List<string> words = settings.AgentWords ?? [usual, .. settings.Substitute(["$SERF_ARGS"])];
+
+        // The setup has yet to make it.
+        if (!ConfigFile.IsDirectory(unit.Place.ConfigDirectory))
+        {
+            words.Remove(usual);
+        }
+
+        // Relative paths start there. No later step of a command uses this process's directory.
+        if (ConfigFile.IsDirectory(settings.WorkingDirectory))
+        {
+            Environment.CurrentDirectory = settings.WorkingDirectory;
+        }
+
+        return Parse([.. words], isCheck).Read();
+    }
+
+    private static AgentFlags Parse(string[] words, bool isCheck)
+    {
+        AgentFlags flags = new();
+        if ((flags.Set.Parse(words) ?? (isCheck ? new StrayWords(flags.Set, words).OfArguments() : null)) is { } error)
+        {
+            throw new SerfException($"the flags of the service, in ExecStart or SERF_ARGS: {error}");
+        }
+
+        return flags;
     }
 }

@@ -40,15 +40,18 @@ internal sealed class ServiceManager(bool isUser, CliContext context)
             ? VisibleText.Of(found.TrimStart('=', '>', ' '))
             : null;
 
+    /// <summary>What systemd sets for all its services, as lines of <c>NAME=VALUE</c>.</summary>
+    public string Variables => Run(["show-environment"], out string text) is null ? text : "";
+
+    // su and cron do not set the variable.
+    public string RuntimeDirectory =>
+        context.Environment("XDG_RUNTIME_DIR") is ['/', ..] directory ? directory : "/run/user/" + User;
+
     private static string User => $"{Libc.OwnUser()}";
 
     private static bool Lingers =>
         SystemTool.Run(["loginctl", "show-user", "--property=Linger", User], out string text) is null
         && text == "Linger=yes";
-
-    // su and cron do not set the variable.
-    private string RuntimeDirectory =>
-        context.Environment("XDG_RUNTIME_DIR") is ['/', ..] directory ? directory : "/run/user/" + User;
 
     /// <summary>Inside the service, a restart is only requested.</summary>
     /// <returns>Null, or the error.</returns>
