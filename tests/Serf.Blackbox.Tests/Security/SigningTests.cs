@@ -156,9 +156,13 @@ public sealed class SigningTests : MixedTest
         Eventually.True("the refusal", Patience, () =>
         {
             using HttpPort after = new(hub.Address);
-            return after.Follow("/v1/events?type=user&recent=1").Await("anna")
+            return after.Follow("/v1/events?type=user&recent=1&refused=true").Await("anna")
                 .Contains("\"refused\":\"the key of anna was removed\"", StringComparison.Ordinal);
         });
+
+        hub.Run("event", "-wait", "-coalesce=false", Sign("bob"), "deploy", "v2");
+        using HttpPort plain = new(hub.Address);
+        Assert.Contains("\"v2\"", plain.Follow("/v1/events?type=user&recent=2").Await("\"payload\""), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -105,7 +105,7 @@ internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hos
 
     /// <summary>Whether a token would give the caller anything on such a route.</summary>
     public static bool GainsByToken(HttpCaller caller, HttpRight right) =>
-        caller < LeastCallerOf(right) || (caller == HttpCaller.Local && right == HttpRight.Local);
+        caller < LeastCallerOf(right) || (caller < HttpCaller.Reader && right != HttpRight.None);
 
     /// <returns>Null if the caller may use the route.</returns>
     public HttpError? CheckRight(HttpCaller caller, HttpRoute route, ReadOnlySpan<byte> authorization)
@@ -195,6 +195,7 @@ internal sealed record HttpError(int Status, string Text, string Headers = "")
         417 => "Expectation Failed",
         421 => "Misdirected Request",
         424 => "Failed Dependency",
+        429 => "Too Many Requests",
         431 => "Request Header Fields Too Large",
         501 => "Not Implemented",
         503 => "Service Unavailable",

@@ -230,7 +230,8 @@ internal sealed class HttpRouter(
     private HttpError? RespondMetrics(HttpRequest request)
     {
         request.Hold();
-        metrics.Read(request.Now, text => request.Session.Reply(200, "text/plain; version=0.0.4; charset=utf-8", text));
+        MetricsPage page = request.Caller >= HttpCaller.Reader ? metrics : metrics.WithoutArguments;
+        page.Read(request.Now, text => request.Session.Reply(200, "text/plain; version=0.0.4; charset=utf-8", text));
         return null;
     }
 

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
@@ -9,6 +10,7 @@ using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
+using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 using Xunit;
 
@@ -222,6 +224,58 @@ public sealed class HttpAccessTests
     [InlineData("secret", "failed")]
     public void A_reason_keeps_only_the_agents_words_and_the_answer(string reason, string permitted) =>
         Assert.Equal(permitted, FailureText.WithoutOutput(reason));
+
+    [Fact]
+    public void A_local_user_cannot_try_payloads_until_an_ID_fits()
+    {
+        HttpFixture bed = NewBed(Caller.LocalUser);
+        string right = $"/v1/jobs/{AddJob(bed, Open)}";
+        for (ulong guess = 0; guess < 1000; guess++)
+        {
+            Assert.Equal(200, bed.Get(right).Status);
+            Assert.Equal(404, bed.Get($"/v1/jobs/{new EventId(1, guess)}").Status);
+        }
+
+        Assert.Equal(429, bed.Get($"/v1/jobs/{new EventId(1, 1000)}").Status);
+        Assert.Equal(429, bed.Get(right + "/cancel", method: "POST").Status);
+        Assert.Equal(200, bed.Get(right, Token).Status);
+        bed.Pass(TimeSpan.FromSeconds(1));
+        Assert.Equal(200, bed.Get(right).Status);
+    }
+
+    [Theory]
+    [InlineData("/opt/purge.sh", "/opt/purge.sh")]
+    [InlineData("curl -d @- https://hooks.example/swordfish", "curl ...")]
+    [InlineData("python3 /opt/mail.py swordfish", "python3 /opt/mail.py ...")]
+    [InlineData("notify swordfish", "notify ...")]
+    [InlineData("TOKEN=swordfish ./work", "...")]
+    [InlineData("./work<<<swordfish", "...")]
+    public void The_metrics_show_the_arguments_of_a_handler_only_with_the_token(string command, string shown)
+    {
+        HttpFixture bed = NewBed(Caller.OtherHost);
+        bed.Agent.HandlerList.Add(new HandlerState("user", command, false, false, 0, -1, ""));
+        bed.Runs.Add(command, new RunOutcome("exit status 1"));
+
+        string open = bed.Get("/metrics").Body;
+
+        Assert.DoesNotContain("swordfish", open, StringComparison.Ordinal);
+        Assert.Contains($"serf_handler_failures_total{{command=\"{shown}\"}} 1\n", open, StringComparison.Ordinal);
+        Assert.Contains($"{{command=\"{command}\"}} 1\n", bed.Get("/metrics", Token).Body, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_targets_hide_the_payload_of_a_kept_event_from_other_hosts()
+    {
+        HttpFixture bed = NewBed(Caller.OtherHost);
+        bed.Put("web1", tags: ["kept.password=swordfish", "role=web"]);
+
+        Assert.EndsWith(
+            "_kept_password\":\"...\",\"__meta_serf_tag_role\":\"web\"}}]\n",
+            bed.Get("/v1/targets?port=1&tag=role=web").Body,
+            StringComparison.Ordinal);
+        Assert.Equal(401, bed.Get("/v1/targets?port=1&tag=kept.password=s.*").Status);
+        Assert.Contains("swordfish", bed.Get("/v1/targets?port=1", Token).Body, StringComparison.Ordinal);
+    }
 
     [Fact]
     public void An_outdated_token_closes_nothing_and_a_missing_one_names_the_command()

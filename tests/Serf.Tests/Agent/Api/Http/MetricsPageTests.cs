@@ -154,7 +154,7 @@ public sealed class MetricsPageTests
         runs.Add("work", new RunOutcome("exit status 1"), isRetriedJob: true);
         runs.Add("work", new RunOutcome("exit status 1"));
 
-        Assert.Equal(new RunTotal(Runs: 2, Failures: 2, Errors: 1, default), runs.ToArray().Single().Value);
+        Assert.Equal(new RunTotal(Runs: 2, Failures: 2, Errors: 1, default), runs.SumBy(RunTotals.LabelOf).Single().Value);
     }
 
     [Fact]

@@ -36,11 +36,13 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         bool isResumed = request.LastEventId.Length > 0;
         bool withMembers = false;
         bool withFiles = false;
+        bool withRefused = false;
         ByteString types = parameters.Take("type");
         int recentCount = 0;
         int perNameCount = 0;
         HttpError? error = parameters.Take("members", ref withMembers)
             ?? parameters.Take("files", ref withFiles)
+            ?? parameters.Take("refused", ref withRefused)
             ?? parameters.Take("recent", Limits.HistoryCountMax, ref recentCount)
             ?? parameters.Take("per_name", EventsPerNameMax, ref perNameCount)
             ?? parameters.Rest();
@@ -59,7 +61,10 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             : new HttpError(503, "too many clients follow events");
         if (error is null)
         {
-            EventFeed feed = new(request.Session, feeds, filters, results) { WantsFiles = withFiles };
+            EventFeed feed = new(request.Session, feeds, filters, results)
+            {
+                WantsFiles = withFiles, WantsRefused = withRefused,
+            };
             if (request.Session.Begin(EventStreamType, feed, AccessHeader(request)))
             {
                 feed.Start(isResumed ? last : null, withMembers, recentCount, perNameCount);

@@ -46,6 +46,9 @@ internal sealed class EventFeed(
     /// <summary>The client knows that an event can have files, which it does not receive.</summary>
     public bool WantsFiles { get; init; }
 
+    /// <summary>The client knows that it must not act on an event that no handler may run for.</summary>
+    public bool WantsRefused { get; init; }
+
     // A client that reconnects with it receives all later events.
     private EventId? SeenId => _isCurrent ? feeds.LastId : null;
 
@@ -336,7 +339,16 @@ internal sealed class EventFeed(
         }
     }
 
-    private bool Wants(UserEvent userEvent) => EventKinds.IsWanted(userEvent, filters, WantsCommands, WantsFiles);
+    private bool Wants(UserEvent userEvent)
+    {
+        if (!EventKinds.IsWanted(userEvent, filters, WantsCommands, WantsFiles))
+        {
+            return false;
+        }
+
+        // The record of a command only informs.
+        return WantsRefused || userEvent.Command is not null || feeds.AdmissionOf(userEvent)?.Rejection is null;
+    }
 
     private bool WantsKind(string beginning) =>
         filters.Exists(filter => filter.Type.StartsWith(beginning, StringComparison.Ordinal));

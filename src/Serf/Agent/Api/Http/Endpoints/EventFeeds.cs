@@ -159,6 +159,10 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
     /// <summary>Finds the signers of events; null for none.</summary>
     public SignatureGate? Gate { get; set; }
 
+    /// <returns>Null if the event needs no signature.</returns>
+    public Admission? AdmissionOf(UserEvent userEvent) =>
+        Gate is null ? null : EventDispatcher.Review(Gate, userEvent, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+
     /// <summary>A record about events that the client has missed. Valid until the next call.</summary>
     /// <param name="lostCount">0 if it is not known.</param>
     public ReadOnlySpan<byte> Gap(ulong lostCount)
@@ -213,8 +217,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         EventKinds.WriteContent(userEvent, _json);
         ByteString sender = userEvent.Sender.IsEmpty ? NameOf(userEvent.Origin.Sender) : userEvent.Sender;
         WorkerLine.WriteSender(sender, _json);
-        long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        WorkerLine.WriteSigner(Gate is null ? null : EventDispatcher.Review(Gate, userEvent, now), _json);
+        WorkerLine.WriteSigner(AdmissionOf(userEvent), _json);
         EventKinds.WriteFiles(userEvent, _json);
         EventKinds.WriteRollout(userEvent, _json);
         if (userEvent.Target is { } target)

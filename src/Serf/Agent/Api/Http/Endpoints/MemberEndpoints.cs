@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Linq;
 using Serf.Agent.Json;
 using Serf.Cluster;
+using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Coordinates;
 using Serf.Primitives;
@@ -106,6 +107,16 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
             return error;
         }
 
+        // With filters, a caller could find a value out letter by letter.
+        Predicate<ByteString> isHidden = request.Caller == HttpCaller.Remote ? FindPayloadTags() : static _ => false;
+        foreach ((ByteString key, _) in filter.Tags.Entries)
+        {
+            if (isHidden(key))
+            {
+                return HttpGate.NeedsToken;
+            }
+        }
+
         JsonWriter json = new JsonWriter().BeginArray();
         foreach (MemberInfo member in found)
         {
@@ -121,7 +132,10 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
                     label[index] = char.IsAsciiLetterOrDigit((char)label[index]) ? label[index] : (byte)'_';
                 }
 
-                _ = labels.Add(ByteText.FromBytes(label)) ? json.Text(label, value.Span) : json;
+                if (labels.Add(ByteText.FromBytes(label)))
+                {
+                    json.Text(label, isHidden(key) ? "..."u8 : value.Span);
+                }
             }
 
             json.EndObject().EndObject();
@@ -156,6 +170,22 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
         }
 
         return request.Reply(json.EndArray().EndObject());
+    }
+
+    // The tag of a kept event shows its payload, while that of a deploy shows a label.
+    private Predicate<ByteString> FindPayloadTags()
+    {
+        HashSet<string> ofDeploys = [];
+        foreach (KeptStatus status in agent.Kept())
+        {
+            if (status.IsDeploy)
+            {
+                ofDeploys.Add(KeptEntry.TagPrefix + status.Name);
+            }
+        }
+
+        return key => $"{key}".StartsWith(KeptEntry.TagPrefix, StringComparison.Ordinal)
+            && !ofDeploys.Contains($"{key}");
     }
 
     // Without the times and reasons of changes, so that it is the same at every node.

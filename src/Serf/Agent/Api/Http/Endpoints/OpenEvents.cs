@@ -14,6 +14,16 @@ namespace Serf.Agent.Api.Http.Endpoints;
 /// </summary>
 internal sealed class OpenEvents(IClientAgent agent, IPastEvents past)
 {
+    // An ID has a public hash of the payload, so each wrong one may be a guess at a secret, such as a short code.
+    private const int MissCountMax = 1000;
+    private static readonly TimeSpan _missInterval = TimeSpan.FromMilliseconds(100);
+
+    private static readonly HttpError _tooManyMisses = new(
+        429, "local users have asked for too many unknown IDs. Repeat this, or send the token", "Retry-After: 1\r\n");
+
+    // Each miss moves this on by the interval.
+    private Instant _missesEnd = Instant.LongAgo;
+
     public bool Includes(UserEvent userEvent) =>
         userEvent is { Role: EventRole.Plain, Signature: null } && !agent.NeedsSignature(userEvent.Name);
 
@@ -76,6 +86,17 @@ internal sealed class OpenEvents(IClientAgent agent, IPastEvents past)
 
         HttpError? Answer(UserEvent? found)
         {
+            // Right IDs are refused too, or the refusal itself would answer the guess.
+            if (_missesEnd >= request.Now + (MissCountMax * _missInterval))
+            {
+                return _tooManyMisses;
+            }
+
+            if (found is null && agent.Jobs.FindEnd(id) is null)
+            {
+                _missesEnd = Instant.Max(_missesEnd, request.Now) + _missInterval;
+            }
+
             if (found is null)
             {
                 return respondToUnknown(id);
