@@ -26,6 +26,15 @@ internal sealed partial class SerfNode
         JobCopies.Wake(now);
     }
 
+    /// <summary>What the other live member at this address has announced.</summary>
+    /// <returns>Null if there is none, or if this node does not know its signers.</returns>
+    public Signers? SignersAt(string address)
+    {
+        List<ClusterMember> found = _members.FindOthers(
+            member => member.Status == MemberStatus.Alive && member.Address.Canonical().ToString() == address);
+        return found is [{ } only] ? _node.MemberSigners.Of(only.Signers) : null;
+    }
+
     /// <summary>The entries of the members whose signers may cover more names than this node's.</summary>
     public SortedSet<string> SignedNamesOfMembers(Instant now)
     {

@@ -141,6 +141,7 @@ internal sealed class SerfAgent
         LiveSettings.Apply(options, LiveSettings.Protection);
         _tags.FollowSigners(options.Signers, MonotonicClock.Now);
         ReloadRequests = new ReloadRequests(notices, work => _loop.Post(work));
+        WatchInviter();
         AgentStats stats = new(options, _node, _effects, Handlers, LiveSettings, HasStore);
         _api = new ClientApi(options, _router, _tags, _leave, LiveSettings, ReloadRequests, stats, log, metrics);
         AgentFaults faults = new(_router, LiveSettings, metrics);
@@ -482,6 +483,14 @@ internal sealed class SerfAgent
         if (!done.Wait(Limits.SnapshotCloseMillisecondsMax))
         {
             _log.Write(LogLevel.Err, "agent: The disk is too slow: the last user events may run without an answer");
+        }
+    }
+
+    private void WatchInviter()
+    {
+        if (InviterWatch.Of(_options.Config, _node, ReloadRequests, _log) is { } inviter)
+        {
+            _loop.Add(inviter);
         }
     }
 

@@ -108,6 +108,26 @@ public sealed class TokenSettingTests : InviteTest
     }
 
     [Fact]
+    public void A_signer_whom_the_inviter_removes_loses_the_right_here_too_and_for_good()
+    {
+        Machine web = WithSigner();
+        Dictionary<string, string> variables = new() { ["SERF_JOIN_TOKEN"] = web.Invite(), ["SERF_AGENT_JOIN_NO_SIGNERS"] = "false" };
+        SerfProcess agent = Container(variables, "-event-handler=user=true");
+        web.AwaitAlive(2);
+        web.Run("event", Sign, "-wait", "-node=app", "wipe");
+        web.Run("run", Sign, "-node=app", "true");
+
+        Write("web1/signers.json", """{"signers": {"*": []}}""");
+        web.Run("reload");
+        agent.WaitForOutput("Reload complete", Machine.Patience);
+
+        Machine.Fail(web.Cli("event", Sign, "-wait", "-node=app", "wipe"), "not among the signers");
+        Machine.Fail(web.Cli("run", Sign, "-node=app", "true"), "run_signers is not set");
+        web.Run("event", "-wait", "-node=app", "mail");
+        Assert.DoesNotContain("anna", File.ReadAllText(PathOf("snapshot.keyring.cluster")), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void An_agent_does_not_start_with_a_token_that_is_empty_damaged_or_used()
     {
         Machine web = First();

@@ -19,7 +19,8 @@ internal sealed record TokenAdmission(InviteToken Token, string KeyringPath)
     public const string TokenVariable = "SERF_JOIN_TOKEN";
     public const string FileVariable = "SERF_JOIN_TOKEN_FILE";
 
-    private const string SettingsSuffix = ".cluster";
+    /// <summary>Follows the path of the keyring, for the settings that the inviter has sent.</summary>
+    public const string SettingsSuffix = ".cluster";
 
     private string PendingPath => KeyringPath + ".join";
 
@@ -100,7 +101,15 @@ internal sealed record TokenAdmission(InviteToken Token, string KeyringPath)
                 $"{setting.Key} must be {GoText.Quote(value)}, as in the cluster{config.PlaceOf(setting)}"));
         }
 
-        sent.Add(Settings.RetryJoin, [Token.Address, .. admission.Members.ConvertAll(static one => one.ToString())]);
+        // The first address tells later which member the signers are from.
+        List<string> addresses = [Token.Address, .. admission.Members.ConvertAll(static one => one.ToString())];
+        string inviter = admission.Advertised.Canonical().ToString();
+        if (admission.NameSigners is { Entries.Count: > 0 } && inviter != Token.Address)
+        {
+            addresses.Insert(0, inviter);
+        }
+
+        sent.Add(Settings.RetryJoin, addresses);
         if (admission.IsEphemeral)
         {
             sent.Add(Settings.Ephemeral, true);
