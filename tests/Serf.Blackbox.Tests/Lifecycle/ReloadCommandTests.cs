@@ -62,6 +62,19 @@ public sealed class ReloadCommandTests : BlackboxTest
     }
 
     [Fact]
+    public void Configured_tags_do_not_replace_those_of_a_tags_file()
+    {
+        Agent agent = Start("n1", "-tags-file=" + PathOf("tags"), "-config-file=" + Write("more.json", "{}"));
+        agent.Run("tags", "-set=keep=me");
+        Write("more.json", """{"tags": {"zone": "a"}}""");
+
+        Assert.Equal(2, agent.Cli("reload").ExitCode);
+
+        Assert.Contains("keep", File.ReadAllText(PathOf("tags")), StringComparison.Ordinal);
+        Assert.DoesNotContain("zone", agent.Run("members"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_changed_keyring_file_makes_the_reload_incomplete()
     {
         Agent agent = Start("n1", "-keyring-file=" + Write("keys", $"[\"{Keys.First}\"]"));

@@ -57,7 +57,8 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
 
         if (started.Has(Settings.TagsFile) && !options.Tags.Entries.IsEmpty)
         {
-            Warn(_warnings, "The configuration sets both tags and a tags file: the next start will fail");
+            Warn(_errors, "The configured tags were not applied, because this agent has a tags file. Use 'serf tags', "
+                + "or remove tags_file and restart: an agent does not start with both");
         }
 
         agent.Handlers.ReplaceWorkers();

@@ -265,7 +265,7 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
         }
 
         // Tags that clients have set stay in the file. The original removes them.
-        return configured.Entries.IsEmpty ? Own : configured;
+        return Own;
     }
 
     private bool Fits(Tags tags) => RefusalOf(tags, _held) is null;
