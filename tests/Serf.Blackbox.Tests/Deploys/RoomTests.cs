@@ -48,6 +48,7 @@ public sealed class RoomTests : DeployCluster
         Server("web2", Web);
 
         AssertEnds(0, "Kept app v1", result);
+        AssertEnds(0, "Only the selected servers have the files", result);
         Assert.DoesNotContain("Spare copies", result.Output + result.Error, StringComparison.Ordinal);
         AwaitRow(balancer, 0, "app v2 v1 2 of 2");
         Assert.Empty(ArchivesOf(balancer));
