@@ -171,7 +171,7 @@ internal abstract class Command(FlagSet flags)
         }
         catch (CommandException failure) when (failure.IsUsage)
         {
-            return FlagSet.Reject(MisplacedTokens.Hide(failure.Message), Help, context);
+            return FlagSet.Reject(MisplacedTokens.Hide(failure.Message), Help, context, isOfFlag: error is not null);
         }
         catch (CommandException failure)
         {
@@ -231,14 +231,14 @@ internal abstract class Command(FlagSet flags)
 
     private string? FindStrayWord()
     {
+        StrayWords stray = new(Flags, Words);
         if (TakesProgram || MayNameOwnNode)
         {
-            return null;
+            return stray.OfDash();
         }
 
-        StrayWords stray = new(Flags, Words);
         return FirstArgument is { } first
-            ? stray.OfFlags(Name, first, TakesPayload)
+            ? stray.OfDash() ?? stray.OfFlags(Name, first, TakesPayload)
             : stray.OfArguments(HidesStrayWord);
     }
 }

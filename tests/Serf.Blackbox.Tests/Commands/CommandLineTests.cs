@@ -29,6 +29,8 @@ public sealed class CommandLineTests : CommandCluster
             (["web1,db1", command], "-node=web1,db1"),
             (["wbe1", "--", command], "-node=web1"),
             (["web", "--", command], @"-tag='role=\^web\$'"),
+            (["role=web", "touch", "ran"], "Write -tag=role=web"),
+            (["\u2013tag=role=web", command], "Write -tag="),
             (["all", "--", command], "runs on all nodes"),
             ([Archive(), second, "--", command], $"-file={second}"),
             (["", command], "Is a variable empty"),

@@ -50,6 +50,9 @@ public sealed class ListTests : InviteTest
     [InlineData("-event-worker=one:mail ./mail.py", "one:mail=./mail.py")]
     [InlineData("-add-handler=user:purge ./purge.sh --mode=fast", "would wait for the name")]
     [InlineData("-event-handler=user:purge =cat", "would wait for the name")]
+    [InlineData("-add-handler=user=purge=./purge.sh", "user:purge=./purge.sh")]
+    [InlineData("-add-handler=user:app-*=cat", "no pattern")]
+    [InlineData("-add-handler=user:purge=cat\r", "carriage return")]
     [InlineData("-event-handler=user:=cat", "every name")]
     [InlineData("-event-handler=user:purge=", "no command")]
     public void A_handler_that_the_agent_would_misread_is_refused(string flag, string reason)

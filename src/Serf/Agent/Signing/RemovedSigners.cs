@@ -32,6 +32,9 @@ internal sealed class RemovedSigners
 
     public bool IsEmpty => _entries.Count == 0;
 
+    /// <summary>Release 1.24 has recorded only keys. Since then, a name comes before its keys.</summary>
+    public bool HasUnnamedKeys => _entries is [{ Key.Length: > NameHashSize }, ..];
+
     /// <summary>Why the file has not yielded its list; null if it has.</summary>
     public string? Flaw { get; private init; }
 

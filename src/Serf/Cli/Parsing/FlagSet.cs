@@ -41,11 +41,11 @@ internal sealed class FlagSet
 
     /// <summary>
     /// Prints the error, the usage and the way to the help, which is longer than the screen, to stderr. Outside a
-    /// terminal the error comes last, and follows the whole help in the commands of HashiCorp Serf.
+    /// terminal the error comes last, and that of a flag follows the whole help in the commands of HashiCorp Serf.
     /// </summary>
     /// <param name="error">From <see cref="Parse"/>, or about the arguments; may be empty.</param>
     /// <returns>The exit code, 1.</returns>
-    public static int Reject(string error, string help, CliContext context)
+    public static int Reject(string error, string help, CliContext context, bool isOfFlag = true)
     {
         string mistake = VisibleText.Of(error, hasLines: true);
         string usage = help.Split("\n\n")[0];
@@ -59,7 +59,7 @@ internal sealed class FlagSet
         {
             context.Error.Write($"{mistake}\n{brief}");
         }
-        else if (name is not null && Array.IndexOf(_originalCommands, name) < 0)
+        else if (name is not null && (!isOfFlag || Array.IndexOf(_originalCommands, name) < 0))
         {
             context.Error.Write($"{brief}\n{mistake}\n");
         }

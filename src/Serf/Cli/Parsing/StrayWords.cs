@@ -36,6 +36,24 @@ internal sealed class StrayWords(FlagSet flags, string[] words)
     private bool BeginsWithBoolean => flags.Arguments is ["true" or "false", ..] && LastFlag is { Length: > 0 } flag
         && !flags.TakesNext(flag) && !FlagWords[^1].Contains('=', StringComparison.Ordinal);
 
+    /// <summary>The value of <c>-wait</c> is optional, so it needs <c>=</c> too.</summary>
+    private bool BeginsWithWaitTime => FlagWords is [.., "-wait" or "--wait"] && LastFlag == "wait"
+        && flags.Arguments is [string first, ..] && GoDuration.TryParse(first, out TimeSpan _, out string? _);
+
+    /// <summary>For any command with arguments. A word processor replaces a hyphen with a dash.</summary>
+    /// <returns>The error; null unless the first argument is such a flag.</returns>
+    public string? OfDash()
+    {
+        if (flags.HasSeparator || flags.Arguments is not [['\u2013' or '\u2014', .. string rest], ..]
+            || !flags.Names.Contains(rest.Split('=')[0]))
+        {
+            return null;
+        }
+
+        string flag = rest.Contains('=', StringComparison.Ordinal) ? rest.Split('=')[0] + "=..." : rest;
+        return $"{GoText.Quote(flags.Arguments[0][0] + flag)} begins with a dash, and is not a flag. Write -{flag}";
+    }
+
     /// <summary>For a command that takes no arguments.</summary>
     /// <param name="hidesWord">Any word may be a secret.</param>
     /// <returns>The error; null if ignoring the arguments changes nothing.</returns>
@@ -87,7 +105,7 @@ internal sealed class StrayWords(FlagSet flags, string[] words)
     public string? OfFlags(string command, string firstArgument, bool takesPayload)
     {
         string[] arguments = [.. flags.Arguments];
-        if (takesPayload && BeginsWithBoolean && arguments.Length > 1)
+        if (takesPayload && (BeginsWithBoolean || BeginsWithWaitTime) && arguments.Length > 1)
         {
             string[] meant = [.. FlagWords[..^1], $"-{LastFlag}={arguments[0]}", .. arguments[1..]];
             return $"\"{arguments[0]}\" would be {firstArgument}. Write: {ShownCommand.Of(command, meant)}";

@@ -149,6 +149,12 @@ internal static class CommandWords
             return $"Write {nodes}";
         }
 
+        // The shell would set a variable, and run the rest on more nodes than are meant.
+        if (word.Split('=', 2) is [string key, _] && members.Exists(one => !one.Tags[ByteText.ToBytes(key)].IsEmpty))
+        {
+            return $"Write -tag={ShellWord.Of(word)}";
+        }
+
         // The shell would report that there is no such program, and then run the rest of the list on all nodes.
         bool hasSeparator = words is [_, "--", ..];
         bool isBeforeList = words[(hasSeparator ? 2 : 1)..] is [string next, ..]

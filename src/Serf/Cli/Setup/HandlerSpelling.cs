@@ -25,6 +25,17 @@ internal static class HandlerSpelling
             return "has no command, perhaps because a variable is empty";
         }
 
+        if (command.EndsWith('\r'))
+        {
+            return "ends with a carriage return. Save your script with the line ends of Unix";
+        }
+
+        if (filters is "user" or "query" && BeginsWithName(command))
+        {
+            return $"would run for every name, and set a variable. Write {GoText.Quote($"{filters}:{command}")}, or "
+                + "put 'env' before the variable";
+        }
+
         string[] words = filters.Split(',');
         if (filters.Length == 0 || Array.Exists(words, static word => word is "user:" or "query:"))
         {
@@ -34,9 +45,19 @@ internal static class HandlerSpelling
 
         foreach (string word in words)
         {
-            if (word.Split(':', 2) is ["user" or "query" or "one", string name] && IsLoose(name))
+            if (word.Split(':', 2) is not ["user" or "query" or "one", string name])
+            {
+                continue;
+            }
+
+            if (IsLoose(name))
             {
                 return $"would wait for the name {GoText.Quote(name)}. Write NAME=COMMAND without spaces around NAME";
+            }
+
+            if (name.EndsWith('*'))
+            {
+                return $"would wait for the name {GoText.Quote(name)}, which is no pattern. List each name";
             }
         }
 
@@ -48,6 +69,10 @@ internal static class HandlerSpelling
 
     private static string WithCommand(string handler) =>
         handler.Split(' ', 2) is [string filter, string command] ? $"{filter}={command}" : handler + "=COMMAND";
+
+    // As in "purge=./purge.sh". Variables for a program are in capitals, and those of a script precede more commands.
+    private static bool BeginsWithName(string command) => command.Split(' ')[0].Split('=') is [string name, [_, ..]]
+        && name.AsSpan().ContainsAnyInRange('a', 'z') && !command.AsSpan().ContainsAny(";&\n");
 
     private static bool IsLoose(string name) =>
         name.Trim() != name || Array.Exists(_commandSigns, sign => name.Contains(sign, StringComparison.Ordinal));

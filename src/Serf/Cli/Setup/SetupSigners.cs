@@ -21,6 +21,10 @@ internal sealed class SetupSigners(List<string> own, List<string> removed, CliCo
 {
     private const string Advice = " To add signers, see \"Commands\" in the manual's security page.";
 
+    // To let any name stand for such a key would also accept a misspelt name of a present signer.
+    private const string UnnamedAdvice =
+        "An earlier release has removed keys here, and has kept no names. If you mean one of those, drop the flag. ";
+
     private readonly List<(string Name, string Path)> _removals = [];
     private readonly List<SignerListing> _lost = [];
     private readonly List<SignerListing> _listed = [];
@@ -92,7 +96,8 @@ internal sealed class SetupSigners(List<string> own, List<string> removed, CliCo
             string names = string.Join(", ", known.Select(static listing => listing.Signer.Name).Distinct());
             throw new SerfException(
                 $"-remove-signer: this node has no signer {GoText.Quote(SecretMask.Text(unknown))}. "
-                + (names.Length > 0 ? $"Its signers are: {names}. " : "") + "Nothing was changed");
+                + (names.Length > 0 ? $"Its signers are: {names}. " : "")
+                + (earlier.HasUnnamedKeys ? UnnamedAdvice : "") + "Nothing was changed");
         }
     }
 

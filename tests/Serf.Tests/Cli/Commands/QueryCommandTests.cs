@@ -71,10 +71,11 @@ public sealed partial class QueryCommandTests : IDisposable
     }
 
     [Fact]
-    public void Too_many_arguments_bring_the_help()
+    public void Too_many_arguments_bring_only_the_usage_line()
     {
         Assert.Equal(
-            new CliRun(1, "", new QueryCommand(new FlagSet()).Help
+            new CliRun(1, "", new QueryCommand(new FlagSet()).Help.Split("\n\n")[0]
+                + "\nFor options and examples, run \"serf help query\"."
                 + "\n\nToo many command line arguments. Only a name and payload must be specified.\n"),
             CliRun.Of(_server, "query", "a", "b", "c"));
     }

@@ -51,7 +51,8 @@ public sealed class RttCommandTests : IDisposable
     public void Three_names_are_too_many()
     {
         Assert.Equal(
-            new CliRun(1, "", new RttCommand(new FlagSet()).Help + "\n\nOne or two node names must be specified\n"),
+            new CliRun(1, "", new RttCommand(new FlagSet()).Help.Split("\n\n")[0]
+                + "\nFor options and examples, run \"serf help rtt\"." + "\n\nOne or two node names must be specified\n"),
             CliRun.Of(_server, "rtt", "a", "b", "c"));
     }
 
