@@ -120,6 +120,11 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
         return Unseen(now).Count == 0;
     }
 
+    /// <summary>The <see cref="LastPeers"/> that a lasting node expects back. Other nodes miss none.</summary>
+    public List<ByteString> MissedLastPeers(Instant now) => IsRejoining && node.Options.Lifetime == NodeLifetime.Lasting
+        ? LastPeers.FindAll(name => Of(name, now) == Presence.Expected)
+        : [];
+
     /// <summary>Some node has failed or stopped, and may return.</summary>
     public bool ExpectsAny(Instant now) =>
         members.FindOthers(member => Of(member) == Presence.Expected).Count > 0 || Unseen(now).Count > 0;

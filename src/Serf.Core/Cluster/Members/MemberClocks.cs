@@ -19,7 +19,7 @@ internal enum ClockVerdict : byte
 
 /// <summary>
 /// The wall clocks of the live members, as their acks have told them, and whether they outvote this node's
-/// (<c>docs/protocol/queue.md#wrong-clocks</c>). They correct no time.
+/// (<c>docs/protocol/queue.md#wrong-clocks</c>).
 /// </summary>
 internal sealed class MemberClocks(NodeContext node, IMemberView members)
 {
@@ -103,6 +103,13 @@ internal sealed class MemberClocks(NodeContext node, IMemberView members)
         error = 0;
         bool isNear = lower >= _ownLead - ToleranceMilliseconds && upper <= _ownLead + ToleranceMilliseconds;
         return isNear ? ClockVerdict.Confirmed : ClockVerdict.Unknown;
+    }
+
+    /// <summary>This node's wall time, or that of the members if they outvote it. Only for pauses.</summary>
+    public long AgreedTime(Instant now)
+    {
+        Judge(now, out long error);
+        return node.WallTime - error;
     }
 
     /// <summary>Judges, and pings members while the verdict is unknown. Probes would take a second for each.</summary>

@@ -305,7 +305,7 @@ internal sealed class JobAttempts(NodeContext node, QueuePeers peers, JobTable t
         last with
         {
             Phase = isOver ? JobPhase.Failed : JobPhase.Waiting,
-            At = Node.WallTime,
+            At = backoff is null ? Node.WallTime : Node.Observer.Clocks.AgreedTime(Node.Swim.Now),
             RunCount = Increment(last.RunCount),
             FailureCount = FailureCountAfter(last),
             DelaySeconds = backoff is null ? (byte)_backoff.DelayAfter(last.FailureCount).TotalSeconds : default,

@@ -201,6 +201,9 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, Unhandl
             case JobRecordKind.Tombstones:
                 table.End(Tombstones.Read(record.Body));
                 break;
+            case JobRecordKind.EndedDelays:
+                table.AddEndedDelays(record);
+                break;
             case JobRecordKind.Completion when JobCompletion.Read(ref parts) is { } completion && !parts.IsDamaged:
                 Load(completion);
                 break;

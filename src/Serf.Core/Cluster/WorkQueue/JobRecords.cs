@@ -20,6 +20,7 @@ internal enum JobRecordKind : byte
     Withdrawn = 11,
     WaitingCopy = 12,
     WaitingProgress = 13,
+    EndedDelays = 14,
 }
 
 /// <summary>A job as it is written. It never changes, so other threads may use it.</summary>

@@ -21,10 +21,11 @@ internal sealed class JobRetries(NodeContext node, JobTable table, Action<Job, I
     public override void Advance(Instant now)
     {
         _nextAt = now + _interval;
+        long wallTime = Node.Observer.Clocks.AgreedTime(now);
         foreach (JobQueue queue in table.Queues)
         {
             RetrySchedule retries = queue.Delayed.Retries;
-            retries.Schedule(Node.WallTime, now);
+            retries.Schedule(wallTime, now);
             for (int count = 0; retries.Peek(out Instant dueAt) is { } job; count++)
             {
                 if (dueAt > now || count == CountMax)

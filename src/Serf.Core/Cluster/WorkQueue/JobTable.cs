@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.History;
+using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
 
@@ -39,8 +40,10 @@ internal sealed partial class JobTable(long room)
 
     public CompletionIndex Completions { get; } = new(room / 32);
 
+    public EndedDelays EndedDelays { get; } = new();
+
     /// <summary>Built at its first use, so that a node whose senders have no keys does not pay for it.</summary>
-    public KeyIndex Keys => _keys ??= new KeyIndex(_jobs, Completions);
+    public KeyIndex Keys => _keys ??= new KeyIndex(_jobs, Completions, EndedDelays);
 
     /// <summary>Over the jobs of the declared queues, with their states.</summary>
     public BlockChecksums JobSums { get; } = new();
@@ -236,7 +239,7 @@ internal sealed partial class JobTable(long room)
 
         if (job is not null)
         {
-            Unlink(job);
+            UnlinkEnded(job);
         }
 
         return job;
@@ -270,10 +273,35 @@ internal sealed partial class JobTable(long room)
             : added;
         List<Job> ended = added.Length == 0 ? [] : JobsOf(block, static _ => true);
         ended.RemoveAll(job => !Completions.Contains(job.Id));
-        ended.ForEach(Unlink);
+        ended.ForEach(UnlinkEnded);
         _keys?.AddEnded(block, added);
         Journal?.Write(new Tombstones(block, changed, tombstones.HaveSucceeded));
         return ended;
+    }
+
+    /// <summary>The event of a job has come after its tombstone.</summary>
+    public void RecordEnded(UserEvent job)
+    {
+        if (!job.IsDelayed || !KeyMark.IsIn(job.WireName.Span))
+        {
+            return;
+        }
+
+        ulong digest = KeyMark.DigestIn(job.WireName.Span);
+        if (EndedDelays.Add(BlockChecksums.BlockOf(job.Id.Time), job.Id.Hash, digest))
+        {
+            _keys?.AddEndedDelay(digest, job.Id.Hash);
+            Journal?.WriteEndedDelay(job.Id, digest);
+        }
+    }
+
+    /// <summary>Adds a record of <see cref="EndedDelays"/>.</summary>
+    public void AddEndedDelays(in StoreRecord record)
+    {
+        if (EndedDelays.Read(record.Body, _keys))
+        {
+            Journal?.Write(record);
+        }
     }
 
     /// <summary>Other nodes receive an early event of this node under another Lamport time.</summary>
@@ -396,6 +424,17 @@ internal sealed partial class JobTable(long room)
         _keys?.RemoveOpen(job);
         job.Queue.Streak.Forget(job);
         job.Queue.Pages.Release(job.Packed);
+    }
+
+    // The journal has the job and its end, so a start comes here again.
+    private void UnlinkEnded(Job job)
+    {
+        if (job.HasDelay && KeyMark.IsIn(job.Packed.WireName))
+        {
+            EndedDelays.Add(BlockChecksums.BlockOf(job.Id.Time), job.Id.Hash, KeyMark.DigestIn(job.Packed.WireName));
+        }
+
+        Unlink(job);
     }
 
     /// <param name="moves">The job also enters or leaves its sorted set.</param>

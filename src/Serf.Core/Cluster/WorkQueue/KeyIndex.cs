@@ -26,12 +26,11 @@ internal sealed class KeyIndex
     // The ended jobs that have freed their keys. The index may remember them for longer than the table.
     private readonly HashSet<(ulong HashBits, ulong Time)> _freed = [];
 
-    // The hash of an ID covers the delay, and the digest does not. A tombstone has no digest, so of the ended jobs,
-    // only those are here that this index has seen open.
+    // The hash of an ID covers the delay, and the digest does not. Of the ended jobs, those of EndedDelays are here.
     private readonly MultiMap<ulong> _delayedHashes = new();
     private readonly Queue<(ulong Digest, ulong Hash)> _closedDelayed = new();
 
-    public KeyIndex(IEnumerable<Job> jobs, CompletionIndex completions)
+    public KeyIndex(IEnumerable<Job> jobs, CompletionIndex completions, EndedDelays delays)
     {
         _completions = completions;
         foreach (Job job in jobs)
@@ -39,6 +38,7 @@ internal sealed class KeyIndex
             AddOpen(job);
         }
 
+        delays.CopyTo(this);
         foreach (ulong block in completions.Blocks.OrderDescending())
         {
             if (_endedByTime.Count >= EndedCountMax)
@@ -115,11 +115,17 @@ internal sealed class KeyIndex
             return;
         }
 
-        _closedDelayed.Enqueue((KeyMark.DigestIn(job.Packed.WireName), job.Id.Hash));
+        AddEndedDelay(KeyMark.DigestIn(job.Packed.WireName), job.Id.Hash);
+    }
+
+    public void AddEndedDelay(ulong digest, ulong hash)
+    {
+        _delayedHashes.Add(digest, hash);
+        _closedDelayed.Enqueue((digest, hash));
         if (_closedDelayed.Count > EndedCountMax)
         {
-            (ulong digest, ulong hash) = _closedDelayed.Dequeue();
-            ForgetDelayed(digest, hash, unless: null);
+            (ulong oldestDigest, ulong oldestHash) = _closedDelayed.Dequeue();
+            ForgetDelayed(oldestDigest, oldestHash, unless: null);
         }
     }
 

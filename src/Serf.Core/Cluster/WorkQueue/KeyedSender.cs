@@ -18,6 +18,10 @@ internal sealed class KeyedSender(
     UserEventProcessor events, StoreWriter? writer, Predicate<Instant> lacksJobs, RunSurvey survey)
     : NodePart(node)
 {
+    /// <summary>For the sender of a key through a node that has not met its cluster.</summary>
+    public const string Advice =
+        "Send it again, and remove members that are gone for good with 'serf force-leave -prune NAME'";
+
     // Most nodes have caught up by then. Otherwise the client repeats its request.
     private static readonly TimeSpan _postponeTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan _postponeInterval = TimeSpan.FromMilliseconds(10);
@@ -64,7 +68,7 @@ internal sealed class KeyedSender(
             {
                 _postponed.Dequeue().Refuse(new(
                     EventRejectionKind.Overload,
-                    "this node has not heard from its cluster yet: a key needs all earlier jobs. Send it again"));
+                    "this node has not heard from its cluster yet: a key needs all earlier jobs. " + Advice));
             }
             else
             {

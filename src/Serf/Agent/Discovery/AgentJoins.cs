@@ -72,10 +72,7 @@ internal sealed class AgentJoins(
     {
         get
         {
-            Instant now = MonotonicClock.Now;
-            List<ByteString> missing = node.Options.Lifetime == NodeLifetime.Lasting
-                ? node.Absent.LastPeers.FindAll(name => node.Absent.Of(name, now) == Presence.Expected)
-                : [];
+            List<ByteString> missing = node.Absent.MissedLastPeers(MonotonicClock.Now);
             return missing is [{ } first, ..]
                 ? VisibleText.Of(
                     $"none of its previous members answers: {first}"

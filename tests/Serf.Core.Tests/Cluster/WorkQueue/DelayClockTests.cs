@@ -158,6 +158,27 @@ public sealed class DelayClockTests
         Assert.Empty(_mail.Worker.Runs);
     }
 
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(-1, true)]
+    [InlineData(1, false)]
+    public void An_outvoted_clock_shortens_no_pause_before_a_retry(int hoursAhead, bool failsThere)
+    {
+        const string Handler = "one:mail,retries:5,backoff:10m-6h=work";
+        DelayScenario mail = new(Handler);
+        mail.Program = static run => run.Failure = run.Invocation.Attempt == 1 ? SimRun.ExitFailure : null;
+        (failsThere ? mail.Worker : mail.Third).ClockError = hoursAhead * Hour;
+        mail.Form();
+        SentJob job = mail.Send(0);
+        mail.Run(2);
+        mail.Third.Handlers.Add(Handler);
+        mail.Third.Agent!.Reload();
+
+        mail.Run(610);
+
+        Assert.Equal([0, 10], mail.StartsOf(job).Select(static seconds => Math.Round(seconds / 60)));
+    }
+
     [Fact]
     public void Dead_members_do_not_vote()
     {
