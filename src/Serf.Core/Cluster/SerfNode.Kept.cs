@@ -101,11 +101,9 @@ internal sealed partial class SerfNode
         }
     }
 
-    private HashSet<ByteString> NeededFiles() => WithKeptFiles(_workQueue.FilesOfJobs());
-
-    private HashSet<ByteString> WithKeptFiles(HashSet<ByteString> ids)
+    private HashSet<ByteString> KeptFiles()
     {
-        ids.UnionWith(Kept.Copies.NeededFiles());
+        HashSet<ByteString> ids = new(Kept.Copies.NeededFiles(), ByteString.Comparer);
         foreach (KeptEntry entry in Kept.Table.Entries)
         {
             if (entry.OwnTrial?.Files is { } files)
@@ -117,9 +115,9 @@ internal sealed partial class SerfNode
         return ids;
     }
 
-    private List<ByteString> SpareCopies() => Kept.Copies.SpareFiles(_workQueue.FilesOfJobs());
+    private List<ByteString> SpareCopies() => Kept.Copies.SpareFiles(_workQueue.JobFiles.NeededIds());
 
-    private List<ByteString> SpareJobCopies() => JobCopies.SpareFiles(WithKeptFiles(new(ByteString.Comparer)));
+    private List<ByteString> SpareJobCopies() => JobCopies.SpareFiles(KeptFiles());
 
     private void SendKept(ByteString wireName, byte[]? payload, Action<string?> onCompleted, Instant now) =>
         SendUserEvent(wireName.Span, payload, coalesce: false, 0, (_, rejection) => onCompleted(rejection?.Text), now);

@@ -30,17 +30,16 @@ internal sealed class FileExchange : NodePart
     /// <inheritdoc cref="FileStore" path="/param"/>
     public FileExchange(
         NodeContext node, IMemberView members, AbsentMembers absent, PeerClient peers,
-        Func<HashSet<ByteString>> jobFiles, Predicate<ByteString> isRemembered, Func<List<ByteString>> spareCopies,
-        Predicate<ByteString> isOfJob, Func<List<ByteString>> spareJobCopies)
+        Func<HashSet<ByteString>> keptFiles, Predicate<ByteString> isRemembered, Func<List<ByteString>> spareCopies,
+        Func<ByteString, JobUse> jobUseOf, Func<List<ByteString>> spareJobCopies)
         : base(node)
     {
         (_members, _absent, _peers) = (members, absent, peers);
         _store = node.Effects.FileHost is { } host
-            ? new FileStore(node, host, jobFiles)
+            ? new FileStore(node, host, keptFiles, jobUseOf)
             {
                 IsRemembered = isRemembered,
                 SpareCopies = spareCopies,
-                IsOfJob = isOfJob,
                 SpareJobCopies = spareJobCopies,
             }
             : null;
@@ -81,6 +80,9 @@ internal sealed class FileExchange : NodePart
 
     /// <inheritdoc cref="FileStore.DiscardJobCopy"/>
     public void DiscardJobCopy(ByteString id, Instant now) => _store?.DiscardJobCopy(id, now);
+
+    /// <inheritdoc cref="FileStore.OnJobsChanged"/>
+    public void OnJobsChanged(ByteString id) => _store?.OnJobsChanged(id);
 
     /// <inheritdoc cref="FileStore.RecordSteps"/>
     public void RecordSteps(List<UserEvent> steps, Instant now) => _store?.RecordSteps(steps, now);
@@ -190,6 +192,8 @@ internal sealed class FileExchange : NodePart
 
         _fetches.FindAll(fetch => fetch.Deadline <= now).ForEach(fetch => fetch.Advance(now));
     }
+
+    public override void Verify() => _store?.Verify();
 
     private static List<FileClaim> Waiting(FileSet set) => set.Claims.FindAll(static claim => claim.IsWaiting);
 

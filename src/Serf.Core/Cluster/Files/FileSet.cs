@@ -19,9 +19,24 @@ internal enum FilePurpose
     Events,
 }
 
-/// <summary>What this node has of the files with one ID.</summary>
+/// <summary>What the jobs in the table have to do with some files.</summary>
+internal enum JobUse
+{
+    None,
+
+    /// <summary>Only failed jobs have them. They serve a retry, but go for room or for their age.</summary>
+    Failed,
+
+    /// <summary>An open or delayed job has them, or they are the payload of any job.</summary>
+    Needed,
+}
+
+/// <summary>What this node has of the files with one ID. See also <see cref="FileIndex.Change"/>.</summary>
 internal sealed class FileSet(ByteString id)
 {
+    /// <summary>The room of the directory, and of the manifest's file.</summary>
+    public const int Overhead = 8192;
+
     private bool[] _has = [];
 
     public ByteString Id => id;
@@ -29,8 +44,10 @@ internal sealed class FileSet(ByteString id)
     /// <summary>Null until it is read from the disk, uploaded or fetched.</summary>
     public FileManifest? Manifest { get; private set; }
 
-    /// <summary>The room that the files take or will take.</summary>
+    /// <summary>The bytes that the files have or will have.</summary>
     public long Size { get; set; }
+
+    public long Room => Size + Overhead;
 
     /// <summary>The bytes of the pieces that are verified.</summary>
     public long PresentSize { get; private set; }
@@ -94,6 +111,14 @@ internal sealed class FileSet(ByteString id)
     public int SenderCount { get; set; }
 
     public FilePurpose Purpose { get; set; }
+
+    public JobUse JobUse { get; set; }
+
+    /// <summary>The files take from the half of the store that is for jobs.</summary>
+    public bool CountsForJobs => JobUse != JobUse.None || SenderCount > 0;
+
+    /// <summary>The files go with their last job.</summary>
+    public bool IsJobCopy => JobUse != JobUse.None && Purpose == FilePurpose.Commands;
 
     public FileUses Uses { get; init; } = new();
 

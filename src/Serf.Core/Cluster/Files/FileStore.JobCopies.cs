@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Files;
@@ -9,10 +8,17 @@ namespace Serf.Cluster.Files;
 // the files of a command, so they go with their last job also after a restart, unless an event has had them too.
 internal sealed partial class FileStore
 {
-    public Predicate<ByteString> IsOfJob { get; init; } = static _ => false;
-
     /// <summary>The IDs of the copies that give way to runs and uploads, in that order.</summary>
     public Func<List<ByteString>> SpareJobCopies { get; init; } = static () => [];
+
+    /// <summary>A job with these files has entered or left the table, or has changed its state.</summary>
+    public void OnJobsChanged(ByteString id)
+    {
+        if (Find(id) is { } set)
+        {
+            _sets.Change(set, () => set.JobUse = jobUseOf(id));
+        }
+    }
 
     /// <summary>A claim begins or ends.</summary>
     public void RecordClaim(FileSet set, FileClaim claim, Instant now)
@@ -35,7 +41,7 @@ internal sealed partial class FileStore
             // A payload is of no further use, so it is the first to give way meanwhile.
             if (set.IsPayload)
             {
-                set.UsedAt = 0;
+                _sets.Change(set, () => set.UsedAt = 0);
             }
 
             Discard(set.Id, now);
@@ -45,9 +51,6 @@ internal sealed partial class FileStore
     private static bool IsOnlyForHolder(FileSet set, Instant now) =>
         !set.IsUploading(now) && set.Claims.Count > 0 && set.Claims.TrueForAll(static claim => claim.IsForJobCopy);
 
-    private bool IsJobCopy(FileSet set) => set.Purpose == FilePurpose.Commands && IsOfJob(set.Id);
-
     // Copies whose sender is gone do not give way, so they must leave room for the node's own work.
-    private bool HasRoomForJobCopy(FileSet set) =>
-        RoomOf(_sets.Values.Where(other => other != set && IsJobCopy(other))) < host.SizeMax / 2;
+    private bool HasRoomForJobCopy(FileSet set) => _sets.JobCopyRoom - (set.IsJobCopy ? set.Room : 0) < JobRoom;
 }

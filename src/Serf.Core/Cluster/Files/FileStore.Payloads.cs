@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Files;
@@ -23,7 +22,7 @@ internal sealed partial class FileStore
         return now =>
         {
             FileSet set = Use(id, now);
-            set.SenderCount++;
+            _sets.Change(set, () => set.SenderCount++);
             set.IsOrigin = true;
             RecordPayload(set, now);
             Check(set, _ => Create(set, manifest, (error, at) =>
@@ -43,8 +42,8 @@ internal sealed partial class FileStore
     /// <param name="isSent">A new job has the payload.</param>
     public void EndSending(FileSet set, bool isSent, Instant now)
     {
-        set.SenderCount--;
-        if (IsOfJob(set.Id))
+        _sets.Change(set, () => set.SenderCount--);
+        if (set.JobUse != JobUse.None)
         {
             return;
         }
@@ -112,15 +111,9 @@ internal sealed partial class FileStore
     /// <returns>Null, or why a sender is refused.</returns>
     private string? MakeJobRoom(FileSet set, FileManifest manifest, Instant now)
     {
-        long need = manifest.Size + SetOverhead;
-        if (!set.IsPayload || set.IsComplete || RoomOf(_sets.Values) + need <= JobRoom)
-        {
-            return null;
-        }
-
-        long excess = need - JobRoom
-            + RoomOf(_sets.Values.Where(other => other != set && (other.SenderCount > 0 || IsOfJob(other.Id))));
-        if (excess <= 0)
+        long othersRoom = _sets.JobRoom - (set.CountsForJobs ? set.Room : 0);
+        long excess = othersRoom + manifest.Size + FileSet.Overhead - JobRoom;
+        if (!set.IsPayload || set.IsComplete || excess <= 0)
         {
             return null;
         }
@@ -132,10 +125,10 @@ internal sealed partial class FileStore
 
         // A run must go on, because it ends a job. A little more is freed, so that not each run lists all jobs.
         excess += JobRoom / 16;
-        List<FileSet> copies = IdleAmong(SpareJobCopies(), now).FindAll(other => other != set && IsJobCopy(other));
+        List<FileSet> copies = IdleAmong(SpareJobCopies(), now).FindAll(other => other != set && other.IsJobCopy);
         for (int index = 0; index < copies.Count && excess > 0; index++)
         {
-            excess -= RoomOf(copies[index]);
+            excess -= copies[index].Room;
             Remove(copies[index]);
         }
 

@@ -9,11 +9,11 @@ namespace Serf.Cluster.Files;
 // Which files stay, and which are dropped (docs/protocol/files.md#retention).
 internal sealed partial class FileStore
 {
-    // The directory, and the manifest's file.
-    private const int SetOverhead = 8192;
-
     // Unused files take at most this part of the room that would be free without them. A deploy needs the rest.
     private const int UnusedShare = 4;
+
+    // That share is checked again when this part of the store is new, because the check visits all files.
+    private const int UncheckedShare = 64;
 
     private static readonly TimeSpan _expiryInterval = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan _commandInterval = TimeSpan.FromSeconds(2);
@@ -26,7 +26,14 @@ internal sealed partial class FileStore
 
     // An ID for each connected client that may send another event with these files.
     private readonly List<ByteString> _held = [];
+
+    // Among these are all sets that will take more of the disk than they do now.
+    private readonly HashSet<FileSet> _growing = [];
     private Instant _expiryAt = Instant.Never;
+    private long _uncheckedRoom;
+
+    /// <summary>The sets that were looked at to make room, or to drop the files of commands.</summary>
+    public long VisitCount { get; private set; }
 
     /// <summary>Whether these files belong to an older kept version. They go for room, but not for their age.</summary>
     public Predicate<ByteString> IsRemembered { get; init; } = static _ => false;
@@ -139,7 +146,7 @@ internal sealed partial class FileStore
         }
 
         // This may be the only copy.
-        if (set.MayBeIntact && jobFiles().Contains(set.Id))
+        if (set.MayBeIntact && IsNeeded(set, keptFiles()))
         {
             return;
         }
@@ -149,29 +156,22 @@ internal sealed partial class FileStore
 
     public override void Advance(Instant now)
     {
-        List<FileSet> ofCommands =
-            _sets.Values.Where(set => set.Purpose == FilePurpose.Commands && !IsJobCopy(set)).ToList();
-        if (ofCommands.Exists(set => IsCommandOver(set, now)))
-        {
-            Drop(Unused(now).FindAll(set => IsCommandOver(set, now)));
-        }
-
+        IEnumerable<FileSet> ofCommands = SpareAmong(_sets.OfCommands, host.FirstNeeded, isLikely: false, now);
+        Drop([.. ofCommands.Where(set => IsCommandOver(set, now))]);
         if (now >= _expiryAt)
         {
             Expire(now);
         }
 
-        DueAt = ofCommands.Count > 0 ? now + _commandInterval : _expiryAt;
+        DueAt = _sets.OfCommands.Count > 0 ? now + _commandInterval : _expiryAt;
     }
 
-    private static long RoomOf(FileSet set) => set.Size + SetOverhead;
-
-    private static long RoomOf(IEnumerable<FileSet> sets)
+    private static long RoomOf(List<FileSet> sets)
     {
         long size = 0;
         foreach (FileSet set in sets)
         {
-            size += RoomOf(set);
+            size += set.Room;
         }
 
         return size;
@@ -180,9 +180,8 @@ internal sealed partial class FileStore
     private static bool IsOnlyCopy(FileSet set, Instant now) => set.OfferedAt != Instant.LongAgo
         && set.SentSize < set.Size && now < Instant.Max(set.OfferedAt, set.ServedAt) + _offerTime;
 
-    private bool IsCommandOver(FileSet set, Instant now) =>
-        set is { Purpose: FilePurpose.Commands, Claims.Count: 0 } && !_held.Contains(set.Id) && !IsJobCopy(set)
-        && now >= set.AwaitedUntil && (set.IsPayload || now >= Instant.Max(set.CommandAt, set.ServedAt) + _offerTime);
+    private bool IsCommandOver(FileSet set, Instant now) => !_held.Contains(set.Id) && now >= set.AwaitedUntil
+        && (set.IsPayload || now >= Instant.Max(set.CommandAt, set.ServedAt) + _offerTime);
 
     private void DropSoon(FileSet set, Instant now)
     {
@@ -209,7 +208,7 @@ internal sealed partial class FileStore
             });
         }
 
-        set.Purpose = purpose;
+        _sets.Change(set, () => set.Purpose = purpose);
     }
 
     private void Expire(Instant now)
@@ -217,9 +216,9 @@ internal sealed partial class FileStore
         long oldest = Node.WallTime - (long)host.AgeMax.TotalMilliseconds;
 
         // The monotonic clock must agree, because the wall clock may have been set ahead.
-        Drop(Spare(isForRun: false, now).FindAll(set => set.UsedAt < oldest && set.TouchedAt + host.AgeMax <= now)
-            .FindAll(set => !IsRemembered(set.Id)));
-        _expiryAt = _sets.Count == 0 ? Instant.Never : now + _expiryInterval;
+        Drop([.. Spare(isForRun: false, now).TakeWhile(set => set.UsedAt < oldest)
+            .Where(set => set.TouchedAt + host.AgeMax <= now && !IsRemembered(set.Id))]);
+        _expiryAt = _sets.All.Count == 0 ? Instant.Never : now + _expiryInterval;
 
         // Other programs fill the disk too. The newest files stay for members that are down, and for the next batch.
         host.Run(() =>
@@ -244,22 +243,14 @@ internal sealed partial class FileStore
             return $"no room for {manifest}: copies for jobs fill half of file_store_size";
         }
 
-        long storeRoom = host.SizeMax;
-        diskRoom += set.PresentSize;
-        foreach (FileSet other in _sets.Values)
-        {
-            bool isGrowing = other.Manifest is not null && (other.Claims.Count > 0 || other.IsUploading(now));
-            storeRoom -= other == set ? 0 : RoomOf(other);
-            diskRoom -= other != set && isGrowing ? (other.Size * (1 + other.CopyCount)) - other.PresentSize : 0;
-        }
-
+        long storeRoom = host.SizeMax - (_sets.Room - set.Room);
+        diskRoom += set.PresentSize - GrowthBeside(set, now);
         long diskNeed = manifest.Size * (1 + set.CopyCount);
         long storeLack = set.IsComplete ? 0 : manifest.Size - storeRoom;
         long diskLack = diskNeed - diskRoom;
         long lack = set is { IsComplete: true, CopyCount: 0 } ? 0 : Math.Max(storeLack, diskLack);
         bool isForRun = set.Claims.Count > 0 && !isForHolder;
-        List<FileSet> spare = lack <= 0 ? [] : Spare(isForRun, now).FindAll(other => other != set);
-        spare.RemoveAll(other => set.IsPayload && IsOfRollout(other));
+        List<FileSet> spare = OldestSpare(set, lack, isForRun, now);
         int unneededCount = spare.Count;
         if (set.IsOfOwnVersion && RoomOf(spare) < lack)
         {
@@ -268,13 +259,14 @@ internal sealed partial class FileStore
 
         if (!isForHolder && set.SenderCount == 0 && RoomOf(spare) < lack)
         {
-            spare.AddRange(IdleAmong(SpareJobCopies(), now).Except([set, .. spare]).Where(IsJobCopy));
+            spare.AddRange(IdleAmong(SpareJobCopies(), now).Except([set, .. spare])
+                .Where(static other => other.IsJobCopy));
         }
 
         (int count, long freed) = (0, 0);
         for (; freed < lack && count < spare.Count; count++)
         {
-            freed += RoomOf(spare[count]);
+            freed += spare[count].Room;
         }
 
         if (freed < lack)
@@ -293,11 +285,9 @@ internal sealed partial class FileStore
             Remove(copy);
         }
 
-        // On most disks even all files are within the share, and listing the jobs would be wasted.
-        long left = freed - diskLack;
-        if (!set.IsPayload && RoomOf(_sets.Values) > left / UnusedShare)
+        if (!set.IsPayload)
         {
-            KeepShare(Unused(now).FindAll(other => other != set), left);
+            KeepShareIfDue(set, manifest, freed - diskLack, now);
         }
 
         return null;
@@ -305,6 +295,57 @@ internal sealed partial class FileStore
         string NoRoom(long need, string remark, long room, string place) =>
             $"no room for {manifest}: needs {FileManifest.SizeText(need)}{remark}, "
             + $"{FileManifest.SizeText(Math.Max(room + freed, 0))} free {place}";
+    }
+
+    /// <returns>The bytes of the disk that other files will take.</returns>
+    private long GrowthBeside(FileSet set, Instant now)
+    {
+        _growing.RemoveWhere(other => other.Claims.Count == 0 && (other.IsComplete || !other.IsUploading(now)));
+        long size = 0;
+        foreach (FileSet other in _growing)
+        {
+            if (other != set && other.Manifest is not null && Find(other.Id) == other)
+            {
+                size += (other.Size * (1 + other.CopyCount)) - other.PresentSize;
+            }
+        }
+
+        return size;
+    }
+
+    /// <returns>Just enough of the files that give way to a set; all of them if they are not enough.</returns>
+    private List<FileSet> OldestSpare(FileSet set, long lack, bool isForRun, Instant now)
+    {
+        List<FileSet> oldest = [];
+        using IEnumerator<FileSet> spare = Spare(isForRun, now).GetEnumerator();
+        while (lack > 0 && spare.MoveNext())
+        {
+            FileSet other = spare.Current;
+            if (other != set && !(set.IsPayload && IsOfRollout(other)))
+            {
+                oldest.Add(other);
+                lack -= other.Room;
+            }
+        }
+
+        return oldest;
+    }
+
+    /// <param name="diskRoom">What is left beside the new files.</param>
+    private void KeepShareIfDue(FileSet set, FileManifest manifest, long diskRoom, Instant now)
+    {
+        // On most disks even all files are within the share.
+        if (_sets.Room <= diskRoom / UnusedShare)
+        {
+            return;
+        }
+
+        _uncheckedRoom += manifest.Size + FileSet.Overhead;
+        if (_uncheckedRoom >= _sets.Room / UncheckedShare)
+        {
+            _uncheckedRoom = 0;
+            KeepShare(Unused(now).FindAll(other => other != set), diskRoom);
+        }
     }
 
     /// <param name="unused">The oldest first.</param>
@@ -315,7 +356,7 @@ internal sealed partial class FileStore
         int count = 0;
         for (; count < unused.Count && size > share; count++)
         {
-            size -= RoomOf(unused[count]);
+            size -= unused[count].Room;
         }
 
         Drop(unused[..count]);
@@ -327,33 +368,45 @@ internal sealed partial class FileStore
     private List<FileSet> IdleAmong(List<ByteString> ids, Instant now) =>
         [.. ids.Select(Find).OfType<FileSet>().Where(set => IsIdle(set, host.FirstNeeded, now))];
 
-    private List<FileSet> Unused(Instant now) => Spare(isForRun: false, now).FindAll(set => !_held.Contains(set.Id));
+    private static bool IsNeeded(FileSet set, HashSet<ByteString> ofVersions) =>
+        set.JobUse == JobUse.Needed || ofVersions.Contains(set.Id);
+
+    private List<FileSet> Unused(Instant now) =>
+        [.. Spare(isForRun: false, now).Where(set => !_held.Contains(set.Id))];
 
     /// <param name="isForRun">See <see cref="FileSet.LikelyEnd"/>. Such files come last.</param>
-    /// <returns>The files that nothing on this node needs, the oldest first.</returns>
-    private List<FileSet> Spare(bool isForRun, Instant now)
+    /// <returns>The files that nothing on this node needs, the oldest first. Each is found when it is taken.</returns>
+    private IEnumerable<FileSet> Spare(bool isForRun, Instant now)
     {
-        HashSet<ByteString> ofJobs = jobFiles();
+        // Another thread changes this, and no set may come twice.
         ulong firstNeeded = host.FirstNeeded;
-        List<FileSet> spare = _sets.Values.Where(
-            set => IsIdle(set, firstNeeded, now) && !ofJobs.Contains(set.Id) && (isForRun || !IsLikely(set))).ToList();
-        spare.Sort((left, right) => IsLikely(left) != IsLikely(right) ? (IsLikely(left) ? 1 : -1)
-            : left.UsedAt != right.UsedAt ? left.UsedAt.CompareTo(right.UsedAt)
-            : left.Id.CompareTo(right.Id));
-        return spare;
+        IEnumerable<FileSet> spare = SpareAmong(_sets.Unneeded, firstNeeded, isLikely: false, now);
+        return isForRun ? spare.Concat(SpareAmong(_sets.Unneeded, firstNeeded, isLikely: true, now)) : spare;
+    }
 
-        bool IsLikely(FileSet set) => set.LikelyEnd > firstNeeded;
+    private IEnumerable<FileSet> SpareAmong(IEnumerable<FileSet> sets, ulong firstNeeded, bool isLikely, Instant now)
+    {
+        HashSet<ByteString> ofVersions = keptFiles();
+        foreach (FileSet set in sets)
+        {
+            VisitCount++;
+            bool isOfKind = (set.LikelyEnd > firstNeeded) == isLikely;
+            if (isOfKind && IsIdle(set, firstNeeded, now) && !IsNeeded(set, ofVersions))
+            {
+                yield return set;
+            }
+        }
     }
 
     private void Drop(List<FileSet> sets)
     {
-        HashSet<ByteString>? needed = null;
+        HashSet<ByteString>? ofVersions = null;
         foreach (FileSet set in sets)
         {
             if (set.MayBeIntact)
             {
-                needed ??= jobFiles();
-                Invariant.Holds(!needed.Contains(set.Id), "needed files that may be intact are never dropped");
+                ofVersions ??= keptFiles();
+                Invariant.Holds(!IsNeeded(set, ofVersions), "needed files that may be intact are never dropped");
             }
 
             Remove(set);
@@ -362,7 +415,8 @@ internal sealed partial class FileStore
 
     private void Remove(FileSet set)
     {
-        _sets.Remove(set.Id);
+        _sets.Remove(set);
+        _growing.Remove(set);
         host.Run(() =>
         {
             host.Remove(set.Id);

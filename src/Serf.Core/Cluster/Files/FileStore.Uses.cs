@@ -23,7 +23,7 @@ internal sealed partial class FileStore
             }
         }
 
-        foreach (FileSet set in _sets.Values)
+        foreach (FileSet set in _sets.All)
         {
             UpdateUses(set, now);
         }
@@ -40,7 +40,7 @@ internal sealed partial class FileStore
     private void RestoreUses(List<UserEvent> steps, Instant now)
     {
         RecordSteps(steps, now);
-        foreach (FileSet set in _sets.Values)
+        foreach (FileSet set in _sets.All)
         {
             if (set.Uses.AreDeleted)
             {

@@ -68,9 +68,6 @@ internal sealed class JobQueue(ByteString name)
 
     public LatestJob LatestFailed { get; } = new();
 
-    /// <summary>The open and delayed jobs that have files.</summary>
-    public JobSet WithFiles { get; } = [];
-
     /// <summary>The jobs that have a signature.</summary>
     public int SignedCount { get; set; }
 

@@ -76,8 +76,6 @@ internal sealed partial class JobTable
         Invariant.Holds(queue.RetryingCount == queue.All.Count(static job => job.State.AwaitsRetry));
         Invariant.Holds(queue.Delayed.Size == queue.Delayed.ById.Sum(static job => (long)job.Size));
         Invariant.Holds(queue.SignedCount == queue.All.Count(static job => job.IsSigned));
-        Invariant.Holds(queue.WithFiles.SequenceEqual(
-            queue.Open.Concat(queue.Delayed.ById).Where(static job => job.Files is not null).Order(Job.ById)));
         Invariant.Holds(JobFiles.All.Where(job => job.Queue == queue).SequenceEqual(
             queue.All.Where(static job => job.Files is not null).Order(Job.ById)));
         Invariant.Holds(queue.Size == totals.Size - sizeBefore, "the size of a queue is that of its jobs");

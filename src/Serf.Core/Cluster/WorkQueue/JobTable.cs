@@ -97,20 +97,6 @@ internal sealed partial class JobTable(long room)
         .Select(static job => job.Event)
         .Concat(queue.Waiting?.Copies.Select(static copy => copy.Event) ?? []));
 
-    /// <summary>The IDs of the files that open jobs have.</summary>
-    public HashSet<ByteString> FileIds()
-    {
-        HashSet<ByteString> ids = new(ByteString.Comparer);
-        foreach (JobQueue queue in Queues.FindAll(static one => one.IsDeclared))
-        {
-            ids.UnionWith(queue.WithFiles.Select(static job => job.Files!.Id));
-        }
-
-        // A payload is a part of its job, also of a failed one.
-        ids.UnionWith(JobFiles.All.Where(static job => job.HasLargePayload).Select(static job => job.Files!.Id));
-        return ids;
-    }
-
     public Job? Find(EventId id) => _jobs.Find(id);
 
     public JobQueue? Find(ByteString name) => _byName.GetValueOrDefault(name);
@@ -519,11 +505,6 @@ internal sealed partial class JobTable(long room)
         if (moves && job.IsSigned)
         {
             queue.SignedCount += isAdded ? 1 : -1;
-        }
-
-        if (moves && !isFailed && job.Files is not null)
-        {
-            Place(queue.WithFiles, job, isAdded);
         }
 
         if (moves && job.Files is not null)

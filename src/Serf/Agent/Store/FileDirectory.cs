@@ -45,7 +45,7 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
     public List<StoredFiles> List()
     {
         List<StoredFiles> found = [];
-        List<string> names = NamesIn(_path);
+        HashSet<string> names = [.. NamesIn(_path)];
         foreach (string name in names)
         {
             // A crash or an earlier release has left these without their directory.

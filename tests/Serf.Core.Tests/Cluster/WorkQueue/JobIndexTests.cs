@@ -30,15 +30,15 @@ public sealed class JobIndexTests
     {
         ByteString id = ByteString.Copy(new byte[EventFiles.IdSize]);
         Job job = Add(EventTarget.Of([], []).With(new EventFiles(id)).AddTo(_queue.Name));
-        Assert.Equal([id], _table.FileIds());
+        Assert.Equal([id], _table.JobFiles.NeededIds());
 
         Change(job, JobPhase.Failed, at: 1);
-        Assert.Empty(_table.FileIds());
+        Assert.Empty(_table.JobFiles.NeededIds());
         Change(job, JobPhase.Waiting, at: 2);
-        Assert.Equal([id], _table.FileIds());
+        Assert.Equal([id], _table.JobFiles.NeededIds());
         _table.Unlink(job);
 
-        Assert.Empty(_table.FileIds());
+        Assert.Empty(_table.JobFiles.NeededIds());
         Assert.Equal(0, _table.VisitCount);
     }
 
