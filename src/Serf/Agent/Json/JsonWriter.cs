@@ -193,34 +193,12 @@ internal sealed class JsonWriter(bool isIndented = false) : IDisposable
 
         Separate();
         _bytes.WriteByte((byte)'"');
-        int start = 0;
-        for (int index = 0; index < value.Length; index++)
+        while (!value.IsEmpty)
         {
-            byte unit = value[index];
-
-            // U+2028 and U+2029 end a line for some readers, such as readline of Node.js.
-            if (value[index..] is [0xE2, 0x80, (0xA8 or 0xA9) and byte last, ..])
-            {
-                _bytes.Write(value[start..index]);
-                _bytes.Write(last == 0xA8 ? "\\u2028"u8 : "\\u2029"u8);
-                index += 2;
-                start = index + 1;
-                continue;
-            }
-
-            // After c2 come U+0080 to U+009F: terminals interpret them like ASCII control characters.
-            bool isHighControl = unit is >= 0x80 and <= 0x9F && index > 0 && value[index - 1] == 0xC2;
-            if (unit is >= 0x20 and not (byte)'"' and not (byte)'\\' and not 0x7F && !isHighControl)
-            {
-                continue;
-            }
-
-            _bytes.Write(value[start..(isHighControl ? index - 1 : index)]);
-            Escape(unit);
-            start = index + 1;
+            value = value[WriteCommon(value)..];
+            value = value[WriteRare(value)..];
         }
 
-        _bytes.Write(value[start..]);
         _bytes.WriteByte((byte)'"');
         return this;
     }
@@ -332,13 +310,64 @@ internal sealed class JsonWriter(bool isIndented = false) : IDisposable
         _bytes.Advance(indent);
     }
 
+    /// <summary>A payload is often JSON itself, in which every few bytes are a quote.</summary>
+    /// <returns>The bytes that were taken. Those for <see cref="WriteRare"/> are left.</returns>
+    private int WriteCommon(ReadOnlySpan<byte> text)
+    {
+        const int StepSize = 512;
+        text = text[..Math.Min(text.Length, StepSize)];
+        Span<byte> output = _bytes.GetSpan(2 * text.Length);
+        int count = 0;
+        int size = 0;
+        foreach (byte unit in text)
+        {
+            if (unit is < 0x20 or 0x7F or 0xC2 or 0xE2)
+            {
+                break;
+            }
+
+            output[size] = (byte)'\\';
+            size += ((unit == '"') | (unit == '\\')) ? 1 : 0;
+            output[size++] = unit;
+            count++;
+        }
+
+        _bytes.Advance(size);
+        return count;
+    }
+
+    /// <returns>The bytes that were taken; 0 if the text does not begin with a rare character.</returns>
+    private int WriteRare(ReadOnlySpan<byte> text)
+    {
+        switch (text)
+        {
+            // U+2028 and U+2029 end a line for some readers, such as readline of Node.js.
+            case [0xE2, 0x80, (0xA8 or 0xA9) and byte last, ..]:
+                _bytes.Write(last == 0xA8 ? "\\u2028"u8 : "\\u2029"u8);
+                return 3;
+
+            // Terminals interpret U+0080 to U+009F like ASCII control characters.
+            case [0xC2, <= 0x9F and byte high, ..]:
+                Escape(high);
+                return 2;
+            case [(< 0x20 or 0x7F) and byte control, ..]:
+                Escape(control);
+                return 1;
+            case [(0xC2 or 0xE2) and byte first, ..]:
+                _bytes.WriteByte(first);
+                return 1;
+            default:
+                return 0;
+        }
+    }
+
     private void Escape(byte unit)
     {
         _bytes.WriteByte((byte)'\\');
-        int known = "\"\\\n\r\t"u8.IndexOf(unit);
+        int known = "\n\r\t"u8.IndexOf(unit);
         if (known >= 0)
         {
-            _bytes.WriteByte("\"\\nrt"u8[known]);
+            _bytes.WriteByte("nrt"u8[known]);
             return;
         }
 
