@@ -38,6 +38,7 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
     // Records that wait for the disk. They are written as one batch.
     private readonly ByteBuffer _notes = new();
     private bool _isGathering;
+    private Instant _notedAt = Instant.LongAgo;
 
     private AgentStore(StoreDirectory directory, string path, EventStore store, ILog agentLog)
     {
@@ -276,20 +277,29 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
         }
     }
 
-    /// <returns>Whether there were any. The thread then looks for more without being woken.</returns>
+    /// <returns>Whether they come densely. The thread then looks for more without being woken.</returns>
     private bool WriteNotes()
     {
+        // After a single note, that look would only be one more wake-up.
+        Instant now = MonotonicClock.Now;
+        bool isDense = now < _notedAt + TimeSpan.FromMilliseconds(2 * GatherMilliseconds);
         byte[] records;
         lock (_notes)
         {
             records = _notes.Written.ToArray();
             _notes.Clear();
-            _isGathering = records.Length > 0;
+            _isGathering = records.Length > 0 && isDense;
+        }
+
+        if (records.Length == 0)
+        {
+            return false;
         }
 
         // On a full disk the records are lost. The log reports the disk when events cannot be written.
-        _ = records.Length > 0 ? Events.AddNotes(records) : null;
-        return records.Length > 0;
+        _ = Events.AddNotes(records);
+        _notedAt = now;
+        return isDense;
     }
 
     private Instant Handle(List<StoreWork> batch)
