@@ -1,5 +1,7 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Files;
+using Serf.Cluster.Gossip;
 using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
@@ -99,6 +101,15 @@ internal sealed partial class SerfNode
         {
             _node.Later(at => Kept.Exchange.OnSum(digest.Node, digest.KeptSum, at));
         }
+    }
+
+    private FileExchange NewFileExchange(PeerClient peers)
+    {
+        FileExchange files = new(
+            _node, _members, Absent, peers, KeptFiles, IsOfKeptVersion, SpareCopies, _workQueue.JobFiles.UseOf,
+            SpareJobCopies);
+        _workQueue.JobFiles.OnChanged = files.OnJobsChanged;
+        return files;
     }
 
     private HashSet<ByteString> KeptFiles()

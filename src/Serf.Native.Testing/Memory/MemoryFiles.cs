@@ -23,7 +23,10 @@ internal sealed class MemoryFiles(MemoryHost host) : IFileHost
     [
         .. Directories.Select(directory => new StoredFiles(
             directory.Key, directory.Value.Values.Sum(static file => file.Length), host.WallTime, IsForCommands: true,
-            Uses: null)),
+            Uses: null)
+        {
+            IsPayload = true,
+        }),
     ];
 
     public string PathOf(ByteString id, string name) => name;

@@ -68,6 +68,22 @@ public sealed class LargeJobTests : BlackboxTest
         Assert.Equal(["50000"], AwaitRecorded("sizes", 1, TimeSpan.FromMinutes(2)));
     }
 
+    // Signatures cover this ID, and later releases must find the file under this name.
+    [Fact]
+    public void A_payload_is_one_file_that_is_named_after_its_content_and_is_read_after_a_restart()
+    {
+        const string Id = "951293ba0a6ef00e89d97cfa3316963d32ec4acd2e71918ee90b64fc2c71d15d";
+        Agent first = Start("a", Store("a"));
+        first.Run("queue", "-create", "hooks");
+        first.Run("event", "hooks", new string('x', 50_000));
+        first.Process.Send(Signal.Kill);
+
+        Assert.Equal([PathOf($"a/files/{Id}.payload")], Directory.GetFileSystemEntries(PathOf("a/files")));
+        Assert.Equal(new string('x', 50_000), File.ReadAllText(PathOf($"a/files/{Id}.payload")));
+        Start("a", Store("a"), $"-event-handler=one:hooks=tr -cd x | wc -c >> {PathOf("sizes")}");
+        Assert.Equal(["50000"], AwaitRecorded("sizes", 1, TimeSpan.FromMinutes(2)));
+    }
+
     [Fact]
     public void Jobs_beyond_half_of_the_file_store_or_a_mebibyte_are_refused()
     {
@@ -93,7 +109,7 @@ public sealed class LargeJobTests : BlackboxTest
     private string Store(string name) => $"-event-store={PathOf(name)}";
 
     private int PayloadCount(string name) => Directory.Exists(PathOf($"{name}/files"))
-        ? Directory.GetDirectories(PathOf($"{name}/files")).Count(directory => File.Exists(directory + "/payload"))
+        ? Directory.GetFiles(PathOf($"{name}/files"), "*.payload").Length
         : 0;
 
     private Agent StartWithPort(string name, params string[] flags)

@@ -52,7 +52,12 @@ internal sealed class FileDisk(SimRandom random)
 
     public List<StoredFiles> List(Func<ByteString, long> usedAt) =>
         [.. _sets.Select(set => new StoredFiles(
-            set.Key, SizeOf(set.Value), usedAt(set.Key), _ofCommands.Contains(set.Key), _uses.GetValueOrDefault(set.Key)))];
+            set.Key, SizeOf(set.Value), usedAt(set.Key), _ofCommands.Contains(set.Key), _uses.GetValueOrDefault(set.Key))
+        {
+            IsPayload = set.Value.ContainsKey(PayloadFile.DiskName),
+        })];
+
+    public int SyncedPayloadCount => _sets.Keys.Count(id => Find(id, PayloadFile.DiskName) is { IsSynced: true });
 
     public bool HasWhole(SentFiles files, bool mustBeSynced = false) =>
         files.Contents.Append((Name: FileStore.ManifestName, Bytes: files.Manifest.Bytes)).All(file =>

@@ -24,6 +24,9 @@ internal sealed class FileClaim(UserEvent userEvent, bool isReplaceable, Action<
     /// <summary>A holder fetches the files of a job. No run waits for them.</summary>
     public bool IsForJobCopy { get; init; }
 
+    /// <summary>A member that leaves relies on this copy, so even a payload is synced before it is granted.</summary>
+    public bool IsForHandover { get; init; }
+
     /// <summary>The first file, once all are complete and verified.</summary>
     public string? Path => Files is [{ } first, ..] ? first.Path : null;
 

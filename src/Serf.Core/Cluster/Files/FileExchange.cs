@@ -20,6 +20,7 @@ internal sealed class FileExchange : NodePart
     private readonly PeerClient _peers;
     private readonly FileStore? _store;
     private readonly List<FileFetch> _fetches = [];
+    private readonly PartSizes _payloadParts = new();
 
     // The sets that have claims, in the order of their first one.
     private readonly List<FileSet> _claimed = [];
@@ -237,6 +238,15 @@ internal sealed class FileExchange : NodePart
             return;
         }
 
+        if (set is { IsComplete: true, Manifest.IsOfPayload: true }
+            && !Waiting(set).Exists(static claim => claim.IsForHandover))
+        {
+            // No program gets the file, and its sender has synced it.
+            _store!.SealSoon(set, now);
+            Waiting(set).ForEach(claim => Grant(set, claim));
+            return;
+        }
+
         if (set.IsComplete)
         {
             _store!.Seal(set, (error, at) => Sealed(set, error, at), now);
@@ -256,7 +266,7 @@ internal sealed class FileExchange : NodePart
         if (Waiting(set) is [{ } first, ..] && _fetches.Count < FetchCountMax
             && !_fetches.Exists(fetch => fetch.Set == set))
         {
-            PieceSources sources = new(Node, _members, _absent, first.Event);
+            PieceSources sources = new(Node, _members, _absent, first.Event, set.IsPayload ? _payloadParts : null);
             _fetches.Add(new FileFetch(Node, sources, _members.Count, _peers, _store!, set, Fetched, now));
         }
     }
@@ -296,13 +306,13 @@ internal sealed class FileExchange : NodePart
 
     private void Grant(FileSet set, FileClaim claim)
     {
-        if (claim is not { IsForProgram: true, Event.HasLargePayload: true })
+        if (claim.Event.HasLargePayload != set.Manifest!.IsOfPayload)
+        {
+            claim.Fail("the event takes a payload for files, or files for a payload");
+        }
+        else if (claim is not { IsForProgram: true, Event.HasLargePayload: true })
         {
             claim.Grant(_store!.FilesOf(set));
-        }
-        else if (!PayloadFile.IsValid(set.Manifest!))
-        {
-            claim.Fail("the files of this job are no payload");
         }
         else
         {

@@ -7,7 +7,7 @@ using Serf.Primitives.Text;
 namespace Serf.Cluster.Files;
 
 /// <summary>One file of an event.</summary>
-/// <param name="Mode">Its permissions at the sender; null in version 1.</param>
+/// <param name="Mode">Its permissions at the sender; null in version 1, and for a payload.</param>
 internal sealed record ManifestEntry(string Name, long Size, uint? Mode = null);
 
 /// <summary>The names, sizes and piece hashes of an event's files (<c>docs/protocol/files.md#manifest</c>).</summary>
@@ -37,9 +37,14 @@ internal sealed class FileManifest
 
     public int PieceCount { get; private set; }
 
+    /// <summary>Its one file is a <see cref="PayloadFile"/>.</summary>
+    public bool IsOfPayload => Bytes.AsSpan().StartsWith(OfPayload);
+
     private static ReadOnlySpan<byte> Version1 => "serf-files-1"u8;
 
     private static ReadOnlySpan<byte> Version2 => "serf-files-2"u8;
+
+    private static ReadOnlySpan<byte> OfPayload => "serf-payload-1"u8;
 
     /// <summary>Such a name is one component of a path, and one line of text.</summary>
     public static bool IsName(string name) => name is not ("" or "." or ".." or FileStore.ManifestName)
@@ -62,9 +67,23 @@ internal sealed class FileManifest
         return output.Written.ToArray();
     }
 
+    public static byte[] EncodePayload(int size, ReadOnlySpan<byte> hashes)
+    {
+        using ByteBuffer output = new();
+        output.Write(OfPayload);
+        Varint.Write((ulong)size, output);
+        output.Write(hashes);
+        return output.Written.ToArray();
+    }
+
     /// <returns>Null if the manifest is damaged, exceeds a limit, or has an invalid or repeated name.</returns>
     public static FileManifest? Read(byte[] bytes)
     {
+        if (bytes.AsSpan().StartsWith(OfPayload))
+        {
+            return ReadOfPayload(bytes);
+        }
+
         bool hasModes = bytes.AsSpan().StartsWith(Version2);
         if (!(hasModes || bytes.AsSpan().StartsWith(Version1)) || bytes.Length > EncodedSizeMax)
         {
@@ -103,8 +122,9 @@ internal sealed class FileManifest
         int file = _places.FindLastIndex(place => place.FirstPiece <= number);
         int index = number - _places[file].FirstPiece;
         long offset = (long)index * PieceSize;
+        string name = IsOfPayload ? PayloadFile.DiskName : Files[file].Name;
         return new FilePiece(
-            file, Files[file].Name, offset, (int)Math.Min(PieceSize, Files[file].Size - offset),
+            file, name, offset, (int)Math.Min(PieceSize, Files[file].Size - offset),
             Bytes.AsMemory(_places[file].Offset + (index * HashSize), HashSize));
     }
 
@@ -122,6 +142,22 @@ internal sealed class FileManifest
             : $"{bytes / unit}.{bytes * 10 / unit % 10} {name}";
     }
 
+    private static FileManifest? ReadOfPayload(byte[] bytes)
+    {
+        VarintReader reader = new(bytes.AsSpan(OfPayload.Length));
+        long size = (long)reader.Number(Limits.JobPayloadSizeMax);
+        int pieceCount = (int)((size + PieceSize - 1) / PieceSize);
+        if (reader.IsDamaged || size == 0 || reader.Rest.Length != pieceCount * HashSize)
+        {
+            return null;
+        }
+
+        FileManifest manifest = new(bytes) { Size = size, PieceCount = pieceCount };
+        manifest._places.Add((0, bytes.Length - reader.Rest.Length));
+        manifest.Files.Add(new ManifestEntry("payload", size));
+        return manifest;
+    }
+
     private static bool IsNameOfVersion1(string name) => name.Length is > 0 and <= NameSizeMax
         && (char.IsAsciiLetterOrDigit(name[0]) || name[0] == '_')
         && Array.TrueForAll(
@@ -130,4 +166,5 @@ internal sealed class FileManifest
 
 /// <summary>Where a piece belongs, and its hash.</summary>
 /// <param name="File">The index of its file.</param>
+/// <param name="Name">That of its file, for the <see cref="IFileHost"/>.</param>
 internal sealed record FilePiece(int File, string Name, long Offset, int Size, ReadOnlyMemory<byte> Hash);

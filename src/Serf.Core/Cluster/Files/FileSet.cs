@@ -66,8 +66,14 @@ internal sealed class FileSet(ByteString id)
     /// <summary>The files are complete and synced.</summary>
     public bool IsSealed { get; set; }
 
+    /// <summary>Pieces were written since the files were last synced.</summary>
+    public bool HasNewPieces { get; set; }
+
+    /// <summary>The payload waits in <see cref="PayloadSyncs.SyncSoon"/>.</summary>
+    public bool IsSyncDue { get; set; }
+
     /// <summary>
-    /// The files were on the disk at the start, or have been sealed. If a piece is missing, a read may have failed.
+    /// The files were on the disk at the start, or have been whole. If a piece is missing, a read may have failed.
     /// </summary>
     public bool MayBeIntact { get; set; }
 
@@ -104,7 +110,7 @@ internal sealed class FileSet(ByteString id)
     /// <summary>Until then a client uploads the files, or is about to send their event.</summary>
     public Instant UploadEnd { get; set; } = Instant.LongAgo;
 
-    /// <summary>A job has had it as its <see cref="PayloadFile"/> since this agent's start.</summary>
+    /// <summary>The disk or a job says that this is a <see cref="PayloadFile"/>.</summary>
     public bool IsPayload { get; set; }
 
     /// <summary>The jobs with this payload that are being sent.</summary>
@@ -169,9 +175,18 @@ internal sealed class FileSet(ByteString id)
         }
     }
 
-    /// <summary>A file may be gone, so no piece counts until the next check.</summary>
-    public void Forget()
+    /// <summary>The disk has tried to sync the files.</summary>
+    public void RecordSeal(bool isSynced)
     {
+        IsSealed = isSynced && IsComplete && Checking is null;
+        HasNewPieces = false;
+        if (isSynced)
+        {
+            MayBeIntact = true;
+            return;
+        }
+
+        // A file may be gone, so no piece counts until the next check.
         Array.Clear(_has);
         (PresentSize, IsChecked) = (0, false);
     }

@@ -4,8 +4,8 @@ using Serf.Primitives;
 
 namespace Serf.Cluster.Files;
 
-// The payloads of large jobs (docs/protocol/queue.md#large-jobs). Like a holder's copies, they are marked as the files
-// of a command, and so go with their last job.
+// The payloads of large jobs (docs/protocol/queue.md#large-jobs). Like a holder's copies, they count as the files of a
+// command, and so go with their last job.
 internal sealed partial class FileStore
 {
     // A job that has been sent is in the table long before this time is over.
@@ -17,25 +17,26 @@ internal sealed partial class FileStore
     /// <param name="onStored">Receives null or the refusal. Either way, <see cref="EndSending"/> must follow.</param>
     public void StorePayload(byte[] payload, Action<FileSet, EventRejection?, Instant> onStored) => host.Run(() =>
     {
-        FileManifest manifest = PayloadFile.ManifestOf(payload, host.Hash);
+        FileManifest manifest = FileManifest.Read(PayloadFile.ManifestOf(payload, host.Hash))!;
         ByteString id = new(host.Hash(manifest.Bytes));
+        long diskRoom = host.Room();
         return now =>
         {
             FileSet set = Use(id, now);
             _sets.Change(set, () => set.SenderCount++);
             set.IsOrigin = true;
             RecordPayload(set, now);
-            Check(set, _ => Create(set, manifest, (error, at) =>
+            Check(set, at =>
             {
-                if (error is null)
-                {
-                    WritePayload(set, payload, piece: 0, onStored, at);
-                }
-                else
+                if (Reserve(set, manifest, diskRoom, at) is { } error)
                 {
                     onStored(set, new EventRejection(EventRejectionKind.Overload, error), at);
                 }
-            }), now);
+                else
+                {
+                    WritePayload(set, payload, onStored, at);
+                }
+            }, now);
         };
     });
 
@@ -58,7 +59,10 @@ internal sealed partial class FileStore
         }
     }
 
-    /// <param name="set">Complete, and valid by <see cref="PayloadFile.IsValid"/>.</param>
+    /// <inheritdoc cref="PayloadSyncs.SyncSoon"/>
+    public void SealSoon(FileSet set, Instant now) => Syncs.SyncSoon(set, now);
+
+    /// <param name="set">A complete payload.</param>
     /// <param name="onRead">Receives null if the disk no longer has all of it.</param>
     public void ReadPayload(FileSet set, Action<byte[]?, Instant> onRead) => host.Run(() =>
     {
@@ -77,30 +81,46 @@ internal sealed partial class FileStore
 
     private void RecordPayload(FileSet set, Instant now)
     {
-        set.IsPayload = true;
+        // A peer can name any files as a payload.
+        set.IsPayload |= set.Size == 0 || set.Manifest is { IsOfPayload: true };
         RecordCommand(set, now);
     }
 
-    private void WritePayload(
-        FileSet set, byte[] payload, int piece, Action<FileSet, EventRejection?, Instant> onStored, Instant now)
+    /// <returns>Null unless the disk has the whole payload.</returns>
+    private FileManifest? DeriveManifest(FileSet set, ByteBuffer buffer)
     {
-        if (piece == set.Manifest!.PieceCount)
+        int sizeMax = (int)Math.Min(set.Size, Limits.JobPayloadSizeMax);
+        Span<byte> payload = buffer.GetSpan(sizeMax)[..sizeMax];
+        int size = host.Read(set.Id, PayloadFile.DiskName, 0, payload);
+        byte[] bytes = PayloadFile.ManifestOf(payload[..size], host.Hash);
+        return set.Id.Equals(host.Hash(bytes)) ? FileManifest.Read(bytes) : null;
+    }
+
+    private void WritePayload(
+        FileSet set, byte[] payload, Action<FileSet, EventRejection?, Instant> onStored, Instant now)
+    {
+        if (set.IsComplete)
         {
             Seal(set, End, now);
             return;
         }
 
-        FilePiece place = set.Manifest.PieceAt(piece);
-        Put(set, piece, () => payload.AsSpan((int)place.Offset, place.Size), (error, at) =>
+        set.HasNewPieces = true;
+        Write(() => host.Write(set.Id, PayloadFile.DiskName, 0, payload), (error, at) =>
         {
-            if (error is null)
+            // The sync for another job with this payload may have failed meanwhile.
+            if (error is not null || !set.IsChecked)
             {
-                WritePayload(set, payload, piece + 1, onStored, at);
+                End(error ?? Dropped, at);
+                return;
             }
-            else
+
+            for (int piece = 0; piece < set.Manifest!.PieceCount; piece++)
             {
-                End(error, at);
+                set.Mark(piece, isPresent: true);
             }
+
+            Seal(set, End, at);
         });
 
         void End(string? error, Instant at) =>

@@ -156,6 +156,16 @@ internal sealed partial class FileStore
 
     public override void Advance(Instant now)
     {
+        if (Syncs.Deadline <= now)
+        {
+            Syncs.Advance(now);
+        }
+
+        if (now < DueAt)
+        {
+            return;
+        }
+
         IEnumerable<FileSet> ofCommands = SpareAmong(_sets.OfCommands, host.FirstNeeded, isLikely: false, now);
         Drop([.. ofCommands.Where(set => IsCommandOver(set, now))]);
         if (now >= _expiryAt)
@@ -199,7 +209,7 @@ internal sealed partial class FileStore
     private void SetPurpose(FileSet set, FilePurpose purpose)
     {
         bool isForCommands = purpose == FilePurpose.Commands;
-        if (isForCommands != (set.Purpose == FilePurpose.Commands))
+        if (!set.IsPayload && isForCommands != (set.Purpose == FilePurpose.Commands))
         {
             host.Run(() =>
             {

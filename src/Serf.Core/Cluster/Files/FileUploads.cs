@@ -36,7 +36,7 @@ internal sealed class FileUploads(FileStore? store)
 
         store.Identify(manifestBytes, (id, manifest, now) =>
         {
-            if (manifest is null)
+            if (manifest is null or { IsOfPayload: true })
             {
                 onCompleted(InvalidManifest, []);
                 return;

@@ -5,8 +5,9 @@ using Serf.Primitives;
 namespace Serf.Cluster.Files;
 
 /// <summary>
-/// The disk on which a node keeps the files of events: one directory for each ID. The methods that take an ID, and
-/// <see cref="Hash"/> and <see cref="Room"/>, are called only within <see cref="Run"/>. Strings are null, or an error.
+/// The disk on which a node keeps the files of events: for each ID a directory, or a <see cref="PayloadFile"/>. The
+/// methods that take an ID, and <see cref="Hash"/> and <see cref="Room"/>, are called only within <see cref="Run"/>.
+/// Strings are null, or an error.
 /// </summary>
 internal interface IFileHost
 {
@@ -44,6 +45,14 @@ internal interface IFileHost
     /// </summary>
     string? Seal(ByteString id, string name, long size, uint mode);
 
+    /// <summary>Gives payloads their size, and syncs them. Called on the node's thread.</summary>
+    /// <param name="onSealed">Receives null or the error for each, on the node's thread.</param>
+    void SealPayloads(List<FileSet> sets, Action<List<string?>, Instant> onSealed) => Run(() =>
+    {
+        List<string?> errors = sets.ConvertAll(set => Seal(set.Id, PayloadFile.DiskName, set.Size, FileModes.Private));
+        return now => onSealed(errors, now);
+    });
+
     /// <summary>Keeps <see cref="StoredFiles.IsForCommands"/> for the next start, if it can.</summary>
     void Mark(ByteString id, bool isForCommands);
 
@@ -57,4 +66,8 @@ internal interface IFileHost
 /// <param name="UsedAt">When its manifest was last written, in milliseconds since 1970.</param>
 /// <param name="IsForCommands">See <see cref="FilePurpose.Commands"/>.</param>
 /// <param name="Uses">The encoded <see cref="FileUses"/>. Null for none, and empty if they cannot be read.</param>
-internal sealed record StoredFiles(ByteString Id, long Size, long UsedAt, bool IsForCommands, byte[]? Uses);
+internal sealed record StoredFiles(ByteString Id, long Size, long UsedAt, bool IsForCommands, byte[]? Uses)
+{
+    /// <summary>It is no directory, but a <see cref="PayloadFile"/>.</summary>
+    public bool IsPayload { get; init; }
+}

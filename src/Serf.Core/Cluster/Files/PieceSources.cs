@@ -6,7 +6,9 @@ using Serf.Primitives;
 namespace Serf.Cluster.Files;
 
 /// <summary>Chooses the members that one fetch asks, and sets aside those that do not help.</summary>
-internal sealed class PieceSources(NodeContext node, IMemberView members, AbsentMembers absent, UserEvent userEvent)
+/// <param name="recent">Null to begin with small parts from every member.</param>
+internal sealed class PieceSources(
+    NodeContext node, IMemberView members, AbsentMembers absent, UserEvent userEvent, PartSizes? recent)
 {
     // A member is slow if its response has taken this many times as long as a usual piece.
     private const int SlowFactor = 4;
@@ -124,6 +126,7 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, Absent
         fitting = isPrompt ? fitting : Math.Min(fitting, Math.Max(size, source.PartSize) * GrowthMax);
         _partSize = source.PartSize =
             fitting >= FileManifest.PieceSize / 2 ? FileManifest.PieceSize : Math.Max((int)fitting, PartSizeMin);
+        recent?.Record(source.Member.Name, _partSize, node.Swim.Now);
     }
 
     /// <summary>The member does not answer, or is not fetching. It may just not have begun yet.</summary>
@@ -171,8 +174,11 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, Absent
         foreach (ClusterMember member in members.FindOthers(
             static one => one is { Status: MemberStatus.Alive, Release.IsSupported: true }))
         {
-            Source source = _known[member.Name] =
-                _known.GetValueOrDefault(member.Name) is { } known && known.Member == member ? known : new(member);
+            if (_known.GetValueOrDefault(member.Name) is not { } source || source.Member != member)
+            {
+                source = _known[member.Name] = new Source(member) { PartSize = recent?.Of(member.Name, now) ?? 0 };
+            }
+
             bool isLikely = IsSender(member) || userEvent.Target?.Selects(member.Name, member.Tags) != false;
             (isLikely ? _selected : _others).Add(source);
         }

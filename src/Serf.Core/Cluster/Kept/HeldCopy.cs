@@ -31,10 +31,12 @@ internal sealed class HeldCopy(NodeContext node, FileExchange files, ByteString 
         FailedAt + _backoff.DelayAfter(Math.Max(_failureCount - 1, 0)), files.SpareDroppedAt + _pauseAfterDrop);
 
     /// <inheritdoc cref="KeptFetch.Begin" path="/param"/>
-    public void Fetch(UserEvent userEvent, Action<string?, Instant> onEnded, Instant now)
+    public void Fetch(UserEvent userEvent, Action<string?, Instant> onEnded, Instant now, bool isForHandover = false)
     {
         BegunAt = now;
-        _fetch.Begin(userEvent, (error, at) =>
+        _fetch.Begin(userEvent, End, isForHandover);
+
+        void End(string? error, Instant at)
         {
             if (error is not null)
             {
@@ -43,7 +45,7 @@ internal sealed class HeldCopy(NodeContext node, FileExchange files, ByteString 
             }
 
             onEnded(error, at);
-        });
+        }
     }
 
     public void Cancel() => _fetch.Cancel();

@@ -12,12 +12,14 @@ internal sealed class KeptFetch(NodeContext node, FileExchange files)
     public bool IsRunning => _claim is not null;
 
     /// <param name="onEnded">Gets null or the error. It is not called after <see cref="Cancel"/>.</param>
-    public void Begin(UserEvent record, Action<string?, Instant> onEnded)
+    /// <param name="isForHandover">See <see cref="FileClaim.IsForHandover"/>.</param>
+    public void Begin(UserEvent record, Action<string?, Instant> onEnded, bool isForHandover = false)
     {
         FileClaim claim = new(record, isReplaceable: false, ended => node.Later(at => End(ended, onEnded, at)))
         {
             IsForProgram = false,
             IsForJobCopy = record.Keep is null,
+            IsForHandover = isForHandover,
         };
         _claim = claim;
         node.Later(at => files.Claim(claim, at));

@@ -16,7 +16,7 @@ namespace Serf.Agent.Store;
 /// <param name="firstNeeded">See <see cref="IFileHost.FirstNeeded"/>.</param>
 internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, Func<ulong> firstNeeded) : IFileHost
 {
-    private const uint DirectoryMode = 0b111_000_000;
+    public const uint DirectoryMode = 0b111_000_000;
 
     private const string CommandSuffix = ".command";
     private const string UsesSuffix = ".uses";
@@ -36,11 +36,16 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
     private readonly HashSet<string> _unsynced = [];
     private DiskWorker? _disk;
 
+    // Payloads are synced by a thread of their own, so that members can fetch others meanwhile.
+    private DiskWorker? _payloadDisk;
+
     public long SizeMax { get; } = options.Get(Settings.FileStoreSize);
 
     public TimeSpan AgeMax { get; } = options.Get(Settings.EventStoreAge);
 
     public ulong FirstNeeded => firstNeeded();
+
+    private PayloadDirectory Payloads { get; } = new(Path.GetFullPath(options.Config.StorePath) + "/files");
 
     public List<StoredFiles> List()
     {
@@ -55,8 +60,18 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
                 Libc.RemoveFile($"{_path}/{name}");
             }
 
-            if (name.Length != 2 * EventFiles.IdSize
-                || !Array.TrueForAll(name.ToCharArray(), char.IsAsciiHexDigitLower))
+            if (name.EndsWith(PayloadDirectory.Suffix, StringComparison.Ordinal)
+                && name[..^PayloadDirectory.Suffix.Length] is { } stem && IsId(stem)
+                && !names.Contains(stem) && Libc.TryStat($"{_path}/{name}", out FileStat payload))
+            {
+                ByteString ofPayload = new(Convert.FromHexString(stem));
+                found.Add(new StoredFiles(ofPayload, payload.Size, payload.ChangedAt, IsForCommands: true, Uses: null)
+                {
+                    IsPayload = true,
+                });
+            }
+
+            if (!IsId(name))
             {
                 continue;
             }
@@ -74,7 +89,8 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
         return found;
     }
 
-    public string PathOf(ByteString id, string name) => $"{DirectoryOf(id)}/{name}";
+    public string PathOf(ByteString id, string name) =>
+        name == PayloadFile.DiskName ? Payloads.PathOf(id) : $"{DirectoryOf(id)}/{name}";
 
     public void Run(Func<Action<Instant>> work) => (_disk ??= new DiskWorker("files")).Run(() => mailbox.Post(work()));
 
@@ -96,6 +112,11 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
 
     public string? Write(ByteString id, string name, long offset, ReadOnlySpan<byte> bytes)
     {
+        if (name == PayloadFile.DiskName)
+        {
+            return Payloads.Write(id, offset, bytes);
+        }
+
         int file = Open(id, name);
 
         // The whole manifest is written again before each sync.
@@ -144,6 +165,13 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
         return ErrorOf(name, error);
     }
 
+    public void SealPayloads(List<FileSet> sets, Action<List<string?>, Instant> onSealed) =>
+        (_payloadDisk ??= new DiskWorker("payloads")).Run(() =>
+        {
+            List<string?> errors = Payloads.Seal(sets);
+            mailbox.Post(now => onSealed(errors, now));
+        });
+
     public void Mark(ByteString id, bool isForCommands)
     {
         string path = DirectoryOf(id) + CommandSuffix;
@@ -167,6 +195,7 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
 
     public void Remove(ByteString id)
     {
+        Libc.RemoveFile(Payloads.PathOf(id));
         _held.FindAll(held => held.Id == id).ForEach(Release);
         string directory = DirectoryOf(id);
         _unsynced.RemoveWhere(path => path.StartsWith(directory, StringComparison.Ordinal));
@@ -174,6 +203,9 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
         Mark(id, isForCommands: false);
         Libc.RemoveFile(directory + UsesSuffix);
     }
+
+    private static bool IsId(string name) =>
+        name.Length == 2 * EventFiles.IdSize && Array.TrueForAll(name.ToCharArray(), char.IsAsciiHexDigitLower);
 
     private static bool IsRegular(string path) =>
         Libc.TryStat(path, followsLinks: false, out FileStat stat) && stat.IsRegular;

@@ -224,6 +224,13 @@ internal static unsafe partial class Libc
         return error is ErrorInvalid or ErrorNotSupported || IsCallMissing(error) ? 0 : error;
     }
 
+    /// <summary>Starts to write a file to the disk, and does not wait. <see cref="SyncFile"/> reports errors.</summary>
+    public static void BeginSync(int descriptor)
+    {
+        const uint StartsWrites = 2;
+        _ = SyncRange(descriptor, offset: 0, size: 0, StartsWrites);
+    }
+
     /// <summary>
     /// Flushes the names in the directory of a file to the disk. Otherwise a new or replaced file may be gone
     /// after a power failure. Errors are ignored.
@@ -463,6 +470,9 @@ internal static unsafe partial class Libc
 
     [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
     private static partial int SyncDescriptor(int descriptor);
+
+    [LibraryImport("libc", EntryPoint = "sync_file_range")]
+    private static partial int SyncRange(int descriptor, long offset, long size, uint flags);
 
     [LibraryImport("libc", EntryPoint = "ftruncate", SetLastError = true)]
     private static partial int TruncateDescriptor(int descriptor, long size);

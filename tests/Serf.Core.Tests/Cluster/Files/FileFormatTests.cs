@@ -41,6 +41,20 @@ public sealed class FileFormatTests
     }
 
     [Fact]
+    public void The_manifest_of_a_payload_has_its_size_and_a_hash_for_each_piece()
+    {
+        byte[] hashes = new byte[2 * FileManifest.HashSize];
+        byte[] bytes = PayloadFile.ManifestOf(new byte[262147], static _ => new byte[FileManifest.HashSize]);
+
+        Assert.Equal([.. "serf-payload-1"u8, 0x83, 0x80, 0x10, .. hashes], bytes);
+        Assert.Equal((true, 3), (FileManifest.Read(bytes)!.IsOfPayload, FileManifest.Read(bytes)!.PieceAt(1).Size));
+        Assert.Null(FileManifest.Read(bytes[..^1]));
+        Assert.Null(FileManifest.Read([.. bytes, 0]));
+        Assert.Null(FileManifest.Read(FileManifest.EncodePayload(0, [])));
+        Assert.Null(FileManifest.Read(FileManifest.EncodePayload((1 << 20) + 1, new byte[5 * FileManifest.HashSize])));
+    }
+
+    [Fact]
     public void Version_2_has_no_paths_control_characters_or_special_modes()
     {
         static FileManifest? Read(string name, uint mode = 0) => FileManifest.Read(FileManifest.Encode([(new(name, 0, mode), [])]));

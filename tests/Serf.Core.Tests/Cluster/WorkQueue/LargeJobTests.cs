@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Files;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
@@ -71,6 +72,48 @@ public sealed class LargeJobTests
         _mail.Run(300);
 
         Assert.Equal((3, 0), (RunCountOf(job), HolderCount));
+    }
+
+    [Fact]
+    public void The_sender_syncs_a_payload_before_it_answers_and_the_holders_within_a_second()
+    {
+        _mail.Form();
+
+        _mail.Send(Order(50_000, delay: 300));
+
+        Assert.Equal([1, 0, 0], _mail.Cluster.Machines.Select(static one => one.Files.SyncedPayloadCount));
+        _mail.Run(3);
+        Assert.Equal([1, 1, 1], _mail.Cluster.Machines.Select(static one => one.Files.SyncedPayloadCount));
+    }
+
+    [Fact]
+    public void A_payload_that_is_damaged_on_the_sender_comes_from_a_holder()
+    {
+        _mail.Form();
+        SentJob job = _mail.Send(Order(600_000, delay: 300));
+        _mail.Run(5);
+        _mail.KillAll();
+        ByteString id = PayloadFile.FilesOf(job.Order.Payload!, SentFiles.Hash).Id;
+        Assert.Null(_mail.Sender.Files.Write(id, PayloadFile.DiskName, 300_000, "damage"u8));
+        _mail.Worker.Files.Remove(id, isCutShort: false);
+
+        _mail.StartAll();
+        _mail.Run(600);
+
+        Assert.Equal((1, 0), (RunCountOf(job), HolderCount));
+    }
+
+    [Fact]
+    public void No_client_can_upload_a_payload_as_files()
+    {
+        _mail.Form();
+        byte[] manifest = PayloadFile.ManifestOf(new byte[10_000], SentFiles.Hash);
+        string? error = null;
+
+        _mail.Sender.Agent!.Enter(node => node.Files.Uploads.Begin(manifest, null, (refusal, _) => error = refusal));
+        _mail.Run(1);
+
+        Assert.Equal("invalid manifest", error);
     }
 
     [Fact]
