@@ -54,6 +54,10 @@ public sealed class RpcCodecTests
         AssertAnyOrder(new OnceReply("won", "n1", "ticket"));
         AssertAnyOrder(new OnceRunRequest(Text("backup"), 3, TimeSpan.FromHours(1), "ticket", "ended", "exit status 0"));
         AssertAnyOrder(new HistoryRequest(1_700_000_000_000, "deploy", Follow: true, "n1") { OtherNodes = [Text("n2")] });
+        AssertAnyOrder(new HistoryRequest(1, "", Follow: true, "n1")
+        {
+            OtherNodes = [Text("n2")], Last = 5, OnlyNodes = true, Folds = true, OnlyEvents = true, LeftOut = [Text("mail")], OnlyNewest = [Text("new")],
+        });
         AssertAnyOrder(new QueryRecord("response", Text("n1"), [1]));
         AssertAnyOrder(new RunsRecord(Text("n1"), new EventReport(RunState.Ended, [_result, _result], KeepsEvents: true)));
         AssertAnyOrder(new ResultRecord(_result));

@@ -79,6 +79,16 @@ internal sealed record HandlerResult(
         }
     }
 
+    /// <summary>Like <see cref="Read"/>, for <see cref="EndedAt"/> alone.</summary>
+    internal static long ReadEndedAt(ref VarintReader parts)
+    {
+        _ = parts.Text();
+        _ = parts.Number();
+        _ = parts.Text();
+        _ = parts.Number();
+        return (long)Math.Min(parts.Number(), long.MaxValue);
+    }
+
     /// <summary>Reads what <see cref="Write"/> has written.</summary>
     internal static HandlerResult Read(ref VarintReader parts)
     {

@@ -1,6 +1,7 @@
 using System;
 using System.Globalization;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
 namespace Serf.Cluster.History;
 
@@ -54,6 +55,9 @@ internal sealed record HistoryEntry(
     /// <summary>A <see cref="ClosingEvent"/>. It has the name and the payload of its rollout's batches.</summary>
     public const string RolloutEnd = "rollout";
 
+    /// <summary>The <see cref="NodeHash"/> of runs. A history has only those of its own node.</summary>
+    public const uint OwnNodeHash = 1;
+
     /// <summary>The job of a <c>done</c> entry had run before.</summary>
     public bool IsAgain { get; init; }
 
@@ -100,6 +104,47 @@ internal sealed record HistoryEntry(
 
     /// <summary>The entry describes a result for a user event.</summary>
     public bool IsOfRun => Kind is Run or FetchRun;
+
+    /// <summary>The entry is of a kind that a reader may fold into a rollout.</summary>
+    public bool IsRolloutStep => Kind == RolloutEnd || (IsOfEvent && (Kind != Event || Rollout != default));
+
+    /// <summary>The <see cref="EventOrigin.HashOf"/> of the node that the entry is about; 0 if it is unknown.</summary>
+    public uint NodeHash
+    {
+        get
+        {
+            if (IsOfRun || Kind == QueryRun)
+            {
+                return OwnNodeHash;
+            }
+
+            if (IsOfEvent || Kind is RolloutEnd or Query or Done)
+            {
+                return SenderName.Length > 0 ? EventOrigin.HashOf(ByteText.ToBytes(SenderName)) : Sender;
+            }
+
+            return EventOrigin.HashOf(ByteText.ToBytes(Kind == Once ? PartsOfOnce().Node : Name));
+        }
+    }
+
+    /// <summary>Completions, and runs in the store, have no name: they know only the ID of their event.</summary>
+    public bool HasName(string name)
+    {
+        if (Kind == Once)
+        {
+            return (Name + "@").StartsWith(name + "@", StringComparison.Ordinal);
+        }
+
+        return (IsOfQuery || IsOfEvent || IsOfRun || Kind == RolloutEnd) && Name == name;
+    }
+
+    /// <summary>The detail of a <see cref="Once"/> entry is such as "ended on web1: exit status 0".</summary>
+    public (string State, string Node, string Reason) PartsOfOnce()
+    {
+        string[] halves = Detail.Split(": ", 2);
+        string[] words = halves[0].Split(" on ", 2);
+        return (words[0], words[^1], halves.Length > 1 ? halves[1] : "");
+    }
 
     public static HistoryEntry Of(JobCompletion completion, bool isAgain) =>
         new(completion.At, Done, "", completion.Id, Sender: completion.Node, Detail: completion.OutcomeText)

@@ -190,6 +190,9 @@ internal sealed record EventReport(
 /// <summary>Receives the nodes' reports on one event. It must not call the node.</summary>
 internal interface IResultSink
 {
+    /// <summary>The sink knows that the event is a plain one for all nodes.</summary>
+    bool IsOfUntargeted => false;
+
     /// <summary>False for a node that need not be asked.</summary>
     bool Wants(ByteString node) => true;
 

@@ -122,7 +122,7 @@ internal sealed class ResultCollector(
         };
 
         // This node's own report would cost a search of its store, only to learn whom to ask.
-        if (!only.IsEmpty && _inferred.HasEndedOn(id, only))
+        if (!only.IsEmpty && (sink.IsOfUntargeted || _inferred.HasEndedOn(id, only)))
         {
             pending.SkipOwnReport();
         }

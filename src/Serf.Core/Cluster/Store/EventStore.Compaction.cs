@@ -195,7 +195,7 @@ internal sealed partial class EventStore
                 else if (SubjectOfHistory(record) is not { } subject || !compacted.Contains(subject))
                 {
                     output.Write(record.Whole);
-                    open.Add(record.Whole.Length, content, record.Kind);
+                    open.Add(record, content);
                 }
             }
 

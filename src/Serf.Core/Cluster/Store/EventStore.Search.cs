@@ -41,12 +41,13 @@ internal sealed partial class EventStore
     {
         EventId? found = null;
         HashSet<EventId> newer = [];
+        HistoryFilter filter = new(since: 0, userEvent.Name);
         ulong time = userEvent.Rollout == default ? userEvent.LamportTime : userEvent.Rollout.Time;
         _chunks.Visit(BlockChecksums.BlockOf(time), ulong.MaxValue, (in StoreRecord record, ulong position) =>
         {
             if (EventRecord.TryRead(record, out EventRecord eventRecord))
             {
-                if (eventRecord.Name.StartsWith(userEvent.Name.Span) && eventRecord.ToEvent(position) is { } other)
+                if (filter.Admits(record) && eventRecord.ToEvent(position) is { } other)
                 {
                     visit(other);
                     if (userEvent.IsOutdatedBy(other))
@@ -69,7 +70,7 @@ internal sealed partial class EventStore
                     found = id;
                 }
             }
-        });
+        }, mayWant: filter.MayWant);
         return found;
     }
 

@@ -533,9 +533,9 @@ internal sealed partial class EventStore
         RecordContent? content = new RecordContent(written.Id, written.AcceptedAt, IsEvent: true);
         for (ReadOnlySpan<byte> rest = _output.Written[written.Start..written.End]; !rest.IsEmpty; content = null)
         {
-            int size = StoreRecord.SizeOfFirst(rest);
-            AddRecord(segment, size, content, rest[StoreRecord.HeaderSize]);
-            rest = rest[size..];
+            StoreRecord record = StoreRecord.First(rest);
+            AddRecord(segment, record, content);
+            rest = record.Rest;
         }
     }
 
@@ -543,13 +543,13 @@ internal sealed partial class EventStore
     {
         while (StoreRecord.TryRead(ref records, out StoreRecord record))
         {
-            AddRecord(segment, record.Whole.Length, RecordContent.Of(record), record.Kind);
+            AddRecord(segment, record, RecordContent.Of(record));
         }
     }
 
-    private void AddRecord(StoreSegment segment, int size, in RecordContent? content, byte kind)
+    private void AddRecord(StoreSegment segment, in StoreRecord record, in RecordContent? content)
     {
-        segment.Add(size, content, kind);
+        segment.Add(record, content);
         if (content is { IsKnown: true } known)
         {
             Sums.Add(known.Id);

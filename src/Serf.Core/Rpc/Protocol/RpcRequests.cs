@@ -381,12 +381,35 @@ internal record struct HistoryRequest(long Since, string Name, bool Follow, stri
     /// <summary>Members whose runs are wanted besides those of <see cref="Node"/>; null for none.</summary>
     public IReadOnlyList<ByteString>? OtherNodes { get; set; }
 
+    /// <summary>Of the past, only so many of the newest entries are wanted; 0 for all.</summary>
+    public int Last { get; set; }
+
+    /// <summary>Only entries about the named members are wanted.</summary>
+    public bool OnlyNodes { get; set; }
+
+    /// <summary>With <see cref="OnlyNodes"/>: the client folds rollouts, and names the job of a completion.</summary>
+    public bool Folds { get; set; }
+
+    public bool OnlyEvents { get; set; }
+
+    /// <summary>With <see cref="OnlyEvents"/> and <see cref="Last"/>: names that are not wanted.</summary>
+    public IReadOnlyList<ByteString>? LeftOut { get; set; }
+
+    /// <summary>Like <see cref="LeftOut"/>, but the newest event of each name is wanted.</summary>
+    public IReadOnlyList<ByteString>? OnlyNewest { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
+        Folds = fields.Flag(8, "Folds"u8, Folds, isOptional: true);
         Follow = fields.Flag(2, "Follow"u8, Follow);
         Time = fields.Includes(Time > 0) ? fields.Number(4, "LTime"u8, Time) : 0;
+        Last = fields.Includes(Last != 0) ? fields.Number(6, "Last"u8, Last) : 0;
+        LeftOut = fields.Includes(LeftOut?.Count > 0) ? fields.Texts(10, "LeftOut"u8, LeftOut) : null;
         Name = fields.Text(1, "Name"u8, Name);
         Node = fields.Includes(Node is { Length: > 0 }) ? fields.Text(3, "Node"u8, Node) : "";
+        OnlyEvents = fields.Flag(9, "OnlyEvents"u8, OnlyEvents, isOptional: true);
+        OnlyNewest = fields.Includes(OnlyNewest?.Count > 0) ? fields.Texts(11, "OnlyNewest"u8, OnlyNewest) : null;
+        OnlyNodes = fields.Flag(7, "OnlyNodes"u8, OnlyNodes, isOptional: true);
         OtherNodes = fields.Includes(OtherNodes is not null) ? fields.Texts(5, "OtherNodes"u8, OtherNodes) : null;
         Since = fields.Number(0, "Since"u8, Since);
     }

@@ -130,6 +130,12 @@ internal sealed partial class RpcSession
             return;
         }
 
+        if (request.Last is < 0 or > Limits.HistoryCountMax)
+        {
+            Reply($"Last must be a number up to {Limits.HistoryCountMax}");
+            return;
+        }
+
         RecordStream stream = new(this, _header.Sequence) { IsHistory = true };
         Open(stream, null);
         _agent.ReadHistory(request, stream);

@@ -48,49 +48,90 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
         }
     }
 
-    /// <summary>Reads the history with the runs of other members, which are asked one after the other.</summary>
-    /// <param name="added">The runs that have been collected so far.</param>
-    public void ReadOf(
-        SerfNode node, Queue<ByteString> members, HistoryRequest request, IHistorySink sink, List<HistoryEntry> added)
+    /// <summary>Reads the history with the runs of the members that the request names.</summary>
+    public void ReadOf(SerfNode node, HistoryRequest request, IHistorySink sink)
     {
-        if (!members.TryDequeue(out ByteString member))
+        Queue<ByteString> others = [];
+        List<uint> nodes = [];
+        HashSet<ByteString> seen = new(ByteString.Comparer);
+        foreach (ByteString name in (ByteString[])[ByteString.FromText(request.Node), .. request.OtherNodes ?? []])
         {
-            Read(request, sink, [.. added.OrderBy(static entry => entry.At)]);
-            return;
+            if (name.IsEmpty || !seen.Add(name))
+            {
+                continue;
+            }
+
+            nodes.Add(EventOrigin.HashOf(name.Span));
+            if (name == node.Name)
+            {
+                nodes.Add(HistoryEntry.OwnNodeHash);
+            }
+            else
+            {
+                others.Enqueue(name);
+            }
         }
 
-        RemoteRuns remote = new(node, member.ToString(), _later.Enqueue, runs =>
+        List<HistoryEntry> runs = [];
+        AskNext();
+
+        // The members are asked one after the other.
+        void AskNext()
         {
-            _remotes.Remove(sink);
-            added.AddRange(runs);
-            ReadOf(node, members, request, sink, added);
-        });
-        _remotes[sink] = remote;
-        Read(request with { Follow = false }, remote);
+            if (request.Time > 0 || !others.TryDequeue(out ByteString member))
+            {
+                Read(request, sink, request.OnlyNodes ? nodes : null, [.. runs.OrderBy(static run => run.At)]);
+                return;
+            }
+
+            RemoteRuns remote = new(node, member.ToString(), past, request, _later.Enqueue, collected =>
+            {
+                _remotes.Remove(sink);
+                runs.AddRange(collected);
+                AskNext();
+            });
+            _remotes[sink] = remote;
+            remote.Begin();
+        }
     }
 
+    /// <param name="nodes">See <see cref="HistoryFilter.Nodes"/>.</param>
     /// <param name="added">Entries that are merged into the past, in chronological order.</param>
-    public void Read(HistoryRequest request, IHistorySink sink, List<HistoryEntry>? added = null)
+    public void Read(
+        HistoryRequest request, IHistorySink sink, List<uint>? nodes = null, List<HistoryEntry>? added = null)
     {
         if (request.Time > 0)
         {
-            request = request with { Since = 0, Follow = false };
+            request = request with { Since = 0, Follow = false, Last = 0 };
         }
 
-        Reader reader = new(request, sink, new(added ?? []), gate);
+        Reader reader = new(request, sink, nodes, new(added ?? []), gate);
         _readers.Add(reader);
         _isFollowed |= request.Follow;
-        ReadNext(reader);
+        if (request.Last == 0)
+        {
+            ReadNext(reader);
+            return;
+        }
+
+        NewestEntries newest = new(past, request, nodes);
+        reader.Search = newest;
+        newest.Find(() => ReadNewest(reader, newest));
     }
 
     public void Abandon(object sink)
     {
         if (_remotes.Remove(sink, out RemoteRuns? remote))
         {
-            remote.IsAbandoned = true;
+            remote.Abandon();
         }
 
-        _readers.RemoveAll(reader => reader.Sink == sink || reader.Sink == remote);
+        if (_readers.Find(reader => reader.Sink == sink) is { Search: { } search })
+        {
+            search.IsAbandoned = true;
+        }
+
+        _readers.RemoveAll(reader => reader.Sink == sink);
         _isFollowed = _readers.Exists(reader => reader.Request.Follow);
     }
 
@@ -116,6 +157,23 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
             }
 
             _nextAt = reader.IsWaiting ? now + _delay : _nextAt;
+        }
+    }
+
+    private void ReadNewest(Reader reader, NewestEntries newest)
+    {
+        reader.Search = null;
+        if (reader.Request.OnlyEvents)
+        {
+            newest.Found.Reverse();
+            newest.Found.ForEach(reader.HandlePast);
+            EndPast(reader);
+        }
+        else
+        {
+            // Results and closing events are judged by the events before them.
+            reader.Place = newest.Start;
+            ReadNext(reader);
         }
     }
 
@@ -158,8 +216,9 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
 
     /// <summary>One client that reads the history.</summary>
     private sealed class Reader(
-        HistoryRequest request, IHistorySink sink, Queue<HistoryEntry> added, SignatureGate? gate)
+        HistoryRequest request, IHistorySink sink, List<uint>? nodes, Queue<HistoryEntry> added, SignatureGate? gate)
     {
+        private readonly RecentJobs? _jobs = nodes is not null && request.Folds ? new() : null;
         private readonly RolloutAuthors _authors = new(gate);
 
         // The store may have an earlier time for an event than its delivery.
@@ -178,7 +237,16 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
 
         public IHistorySink Sink { get; } = sink;
 
-        public HistoryFilter Filter { get; } = new(request.Since, ByteString.FromText(request.Name), request.Time);
+        public HistoryFilter Filter { get; } = new(request.Since, ByteString.FromText(request.Name), request.Time)
+        {
+            OnlyEvents = request.OnlyEvents,
+            Nodes = nodes,
+            WantsRollouts = request.Folds,
+            WantsJobs = nodes is not null && request.Folds,
+        };
+
+        /// <summary>Set while it looks for the start of the newest entries.</summary>
+        public NewestEntries? Search { get; set; }
 
         public HistoryCursor Place { get; set; }
 
@@ -248,6 +316,11 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
             GiveAdded(long.MaxValue);
             PastEntries past = _past!;
             _past = null;
+            while (past.Newest.TryDequeue(out HistoryEntry? entry))
+            {
+                Sink.Add(entry);
+            }
+
             foreach (HistoryEntry entry in past.Waiting)
             {
                 if (!past.Seen.Contains(KeyOf(entry)))
@@ -261,7 +334,7 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
         {
             while (added.Count > 0 && added.Peek().At < before)
             {
-                Sink.Add(added.Dequeue());
+                Pass(added.Dequeue());
             }
         }
 
@@ -273,7 +346,7 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
             }
 
             _ = entry.IsOfEvent && Request.Name.Length > 0 && _events.Add(entry.Id);
-            if (TryReport())
+            if (TryReport() || !IsWanted(entry))
             {
                 Send(entry);
             }
@@ -286,23 +359,51 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
         // Only entries that the client receives are worth a signature check. The store knows most signers.
         private void Send(HistoryEntry entry)
         {
+            if (entry.Kind == HistoryEntry.Event)
+            {
+                _jobs?.Record(entry);
+            }
+
+            // The authors of all rollouts are needed to judge closing events.
+            if (!entry.IsRolloutStep && !Filter.Selects(entry))
+            {
+                return;
+            }
+
             if (entry is { Unchecked: { } userEvent, Signer: "" } && gate is not null)
             {
                 entry = entry with { Signer = EventDispatcher.Review(gate, userEvent, entry.At)?.Signer?.Name ?? "" };
             }
 
-            if (_authors.Admits(entry))
+            if (_authors.Admits(entry) && IsWanted(entry))
             {
-                Sink.Add(entry);
+                Pass(entry.Kind == HistoryEntry.Done && _jobs is not null ? _jobs.WithJob(entry) : entry);
             }
         }
 
-        // Completions, and runs in the store, name their event by its ID only.
-        private bool IsNamed(HistoryEntry entry) => Request.Name.Length == 0
-            || ((entry.IsOfQuery || entry.IsOfEvent || entry.IsOfRun || entry.Kind == HistoryEntry.RolloutEnd)
-                && entry.Name == Request.Name)
-            || (entry.Kind == HistoryEntry.Once
-                && (entry.Name + "@").StartsWith(Request.Name + "@", StringComparison.Ordinal))
+        // Only the client can tell whether a rollout concerns a node.
+        private bool IsWanted(HistoryEntry entry) => Filter.Selects(entry) || (Request.Folds && entry.IsRolloutStep);
+
+        private void Pass(HistoryEntry entry)
+        {
+            if (Request.Last == 0 || _past is null)
+            {
+                Sink.Add(entry);
+                return;
+            }
+
+            _past.Newest.Enqueue(entry);
+            _past.NewestCount += CountOf(entry);
+            while (_past.NewestCount > Request.Last || _past.Newest.Count > 2 * Limits.HistoryCountMax)
+            {
+                _past.NewestCount -= CountOf(_past.Newest.Dequeue());
+            }
+        }
+
+        // The rollouts of other senders must not displace the entries about the named nodes.
+        private int CountOf(HistoryEntry entry) => entry.IsRolloutStep && !Filter.Selects(entry) ? 0 : 1;
+
+        private bool IsNamed(HistoryEntry entry) => Request.Name.Length == 0 || entry.HasName(Request.Name)
             || ((entry.IsOfRun || entry.Kind == HistoryEntry.Done) && _events.Contains(entry.Id));
 
         // The store records a different time for an event than its delivery time. The ID alone identifies an
@@ -325,5 +426,11 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
         public RecentSet<(EventId, long, string, string)> Seen { get; } = new(Limits.HistoryKeyCountMax);
 
         public List<HistoryEntry> Waiting { get; } = [];
+
+        /// <summary>The entries so far that may be among the <see cref="HistoryRequest.Last"/>.</summary>
+        public Queue<HistoryEntry> Newest { get; } = new();
+
+        /// <summary>Those of <see cref="Newest"/> that count.</summary>
+        public int NewestCount { get; set; }
     }
 }

@@ -48,13 +48,16 @@ internal sealed class HistoryView
     public string? Error => _unknown is [{ } node, ..] ? $"no member is named '{node}'" : null;
 
     /// <param name="since">How far to go back.</param>
-    public HistoryRequest Request(TimeSpan since, string name, bool follow) => new(
+    /// <param name="last">See <see cref="HistoryRequest.Last"/>.</param>
+    public HistoryRequest Request(TimeSpan since, string name, bool follow, int last) => new(
         Math.Max(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - (long)since.TotalMilliseconds, 0),
         name,
         follow,
         _nodes.Count > 0 ? _nodes[0] : "")
     {
         OtherNodes = _nodes.Count > 1 ? _nodes[1..].ConvertAll(ByteString.FromText) : null,
+        OnlyNodes = _nodes.Count > 0,
+        Last = last,
     };
 
     /// <summary>Whether an entry is shown.</summary>
@@ -74,7 +77,7 @@ internal sealed class HistoryView
         HistoryEntry.Run or HistoryEntry.FetchRun => entry.SenderName.Length > 0 ? entry.SenderName : _own,
         HistoryEntry.QueryRun => _own,
         HistoryEntry.RolloutEnd or HistoryEntry.Query or HistoryEntry.Done => NodeOf(entry),
-        HistoryEntry.Once => PartsOfRun(entry).Node,
+        HistoryEntry.Once => entry.PartsOfOnce().Node,
         _ when entry.IsOfEvent => NodeOf(entry),
         _ => entry.Name,
     };
@@ -141,7 +144,7 @@ internal sealed class HistoryView
                 json.Key("again"u8).Bool(entry.IsAgain);
                 break;
             case HistoryEntry.Once:
-                (string state, string node, string reason) = PartsOfRun(entry);
+                (string state, string node, string reason) = entry.PartsOfOnce();
                 json.Text("state"u8, state).Text("node"u8, node).Text("reason"u8, reason);
                 break;
             default:
@@ -190,13 +193,5 @@ internal sealed class HistoryView
         json.Number("not_begun"u8, verdict.UnbegunCount);
         json.Key("failed"u8).Texts(verdict.FailedNodes.Select(static node => node.ToString()));
         json.Text("output"u8, verdict.Output).Number("failures"u8, verdict.FailureCount);
-    }
-
-    // Such as "ended on web1: exit status 0".
-    private static (string State, string Node, string Reason) PartsOfRun(HistoryEntry entry)
-    {
-        string[] halves = entry.Detail.Split(": ", 2);
-        string[] words = halves[0].Split(" on ", 2);
-        return (words[0], words[^1], halves.Length > 1 ? halves[1] : "");
     }
 }

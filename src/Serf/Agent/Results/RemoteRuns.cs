@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using Serf.Agent.Store;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
@@ -17,44 +18,36 @@ namespace Serf.Agent.Results;
 /// <param name="post">Does work on the node's thread, later.</param>
 /// <param name="collected">Receives the runs in chronological order.</param>
 internal sealed class RemoteRuns(
-    SerfNode node, string member, Action<Action> post, Action<List<HistoryEntry>> collected)
-    : IHistorySink, IResultSink
+    SerfNode node, string member, IPastEvents past, HistoryRequest request, Action<Action> post,
+    Action<List<HistoryEntry>> collected)
+    : IResultSink
 {
     // Each event costs a round trip, and the client waits for all of them.
     private const int EventCountMax = 200;
     private static readonly TimeSpan _limit = TimeSpan.FromSeconds(5);
 
-    private readonly LinkedList<HistoryEntry> _events = [];
+    private readonly NewestEntries _events = new(
+        past, new(request.Since, request.Name, Follow: false) { OnlyEvents = true, Last = EventCountMax })
+    {
+        CountsOlder = true,
+    };
+
     private readonly List<HistoryEntry> _runs = [];
-    private long _olderCount;
+    private int _askedCount;
     private Instant _end;
     private EventReport? _report;
 
-    /// <summary>The client has disconnected.</summary>
-    public bool IsAbandoned { get; set; }
+    bool IResultSink.IsOfUntargeted =>
+        _events.Found[_askedCount] is { Kind: HistoryEntry.Event, Target: "", WholeTarget.IsEmpty: true };
 
-    bool IHistorySink.HasRoom => true;
-
-    void IHistorySink.Add(HistoryEntry entry)
-    {
-        if (!entry.IsOfEvent)
-        {
-            return;
-        }
-
-        _events.AddLast(entry with { Payload = null });
-        if (_events.Count > EventCountMax)
-        {
-            _events.RemoveFirst();
-            _olderCount++;
-        }
-    }
-
-    void IHistorySink.Ended(string error)
+    public void Begin() => _events.Find(() =>
     {
         _end = MonotonicClock.Now + _limit;
         post(AskNext);
-    }
+    });
+
+    /// <summary>The client has disconnected.</summary>
+    public void Abandon() => _events.IsAbandoned = true;
 
     void IResultSink.Reported(ByteString name, EventReport report) => _report = report;
 
@@ -68,8 +61,7 @@ internal sealed class RemoteRuns(
             return;
         }
 
-        HistoryEntry serfEvent = _events.Last!.Value;
-        _events.RemoveLast();
+        HistoryEntry serfEvent = _events.Found[_askedCount++];
         foreach (HandlerResult result in _report is { ReplacedBy: null } ? _report.Results : [])
         {
             // A result without a time is no run, but says why a node has not taken a record.
@@ -86,12 +78,13 @@ internal sealed class RemoteRuns(
     {
         Instant now = MonotonicClock.Now;
         _report = null;
-        if (IsAbandoned || _events.Count == 0)
+        bool hasEnough = request.Last > 0 && _runs.Count >= request.Last;
+        if (_events.IsAbandoned || hasEnough || _askedCount == _events.Found.Count)
         {
             Finish($"{member} is asked only about the last {EventCountMax}");
         }
         else if (node.BeginRunWatch(
-            _events.Last!.Value.Id, false, default, Limits.RunBurstOutputSizeMax, _end - now, this, now,
+            _events.Found[_askedCount].Id, false, default, Limits.RunBurstOutputSizeMax, _end - now, this, now,
             ByteString.FromText(member)) is { } rejection)
         {
             Finish(rejection);
@@ -101,7 +94,7 @@ internal sealed class RemoteRuns(
     private void Finish(string reason)
     {
         _runs.Sort(static (one, other) => one.At.CompareTo(other.At));
-        if (_events.Count + _olderCount is > 0 and long count)
+        if (_events.Found.Count - _askedCount + _events.OlderCount is > 0 and long count)
         {
             _runs.Insert(0, new HistoryEntry(
                 _runs.Count > 0 ? _runs[0].At : DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
@@ -110,7 +103,7 @@ internal sealed class RemoteRuns(
                 Detail: "the runs of this many events are missing: " + reason));
         }
 
-        if (!IsAbandoned)
+        if (!_events.IsAbandoned)
         {
             collected(_runs);
         }

@@ -173,6 +173,14 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
         return _ => found(position);
     });
 
+    public void FindLastOfNames(ulong from, int count, int nameCount, Action<List<ulong>, ulong> found) =>
+        Run((store, _) =>
+        {
+            List<ulong> positions = store.FindLastOfNames(from, count, nameCount);
+            ulong end = store.End;
+            return _ => found(positions, end);
+        });
+
     public void FindPosition(EventId id, Action<ulong?> found) =>
         FindRuns(id, (userEvent, _) => found(userEvent?.Position));
 

@@ -33,6 +33,10 @@ internal interface IPastEvents
     /// <param name="found">Receives the position of the first of them.</param>
     void FindLast(int count, Action<ulong> found);
 
+    /// <summary>See <see cref="EventStore.FindLastOfNames"/>.</summary>
+    /// <param name="found">Receives positions for <see cref="Read"/>, and the position after the newest event.</param>
+    void FindLastOfNames(ulong from, int count, int nameCount, Action<List<ulong>, ulong> found);
+
     /// <param name="found">Receives the position of the event, or null if it is not there.</param>
     void FindPosition(EventId id, Action<ulong?> found);
 
@@ -48,7 +52,7 @@ internal interface IPastEvents
         Read(known, (events, _, _) => found(events is [{ } first, ..] && first.Id == id ? first : null));
     });
 
-    /// <param name="place">The default to begin with.</param>
+    /// <param name="place">The default to begin with; backward, <see cref="HistoryCursor.End"/>.</param>
     /// <param name="filter">The entries that it does not admit may be left out.</param>
     /// <param name="read">Receives the next entries, or null at the end, and the place behind them.</param>
     void ReadHistory(

@@ -69,6 +69,9 @@ internal sealed class RecentEvents : IPastEvents
     public void FindLast(int count, Action<ulong> found) =>
         found(_end - (ulong)Math.Min(_events.Count, count));
 
+    public void FindLastOfNames(ulong from, int count, int nameCount, Action<List<ulong>, ulong> found) =>
+        found([from], _end);
+
     public void FindPosition(EventId id, Action<ulong?> found)
     {
         ulong? position = null;
@@ -86,7 +89,7 @@ internal sealed class RecentEvents : IPastEvents
         HistoryCursor place, HistoryFilter filter, Action<List<HistoryEntry>?, HistoryCursor, Instant> read)
     {
         List<HistoryEntry>? entries = null;
-        if (place == default)
+        if (place == (filter.IsBackward ? HistoryCursor.End : default))
         {
             entries = new(_history.Count + _queries.Count);
             Queue<HistoryEntry> queries = new(_queries);
@@ -103,7 +106,7 @@ internal sealed class RecentEvents : IPastEvents
             entries.AddRange(queries);
         }
 
-        read(entries, new HistoryCursor(0, Chunk: 1), MonotonicClock.Now);
+        read(entries, filter.IsBackward ? default : new HistoryCursor(0, Chunk: 1), MonotonicClock.Now);
     }
 
     private static void Keep<T>(Queue<T> items, T item)

@@ -6,7 +6,7 @@ using Serf.Primitives.Text;
 
 namespace Serf.Cli.Formatting;
 
-/// <summary>Names the jobs in a history. A <c>done</c> entry has only the job's ID.</summary>
+/// <summary>Names the jobs in a history. Most <c>done</c> entries have only the job's ID.</summary>
 internal sealed class JobNames
 {
     private const int ColumnCountMax = 80;
@@ -22,8 +22,7 @@ internal sealed class JobNames
             return;
         }
 
-        string payload = entry.Payload is null ? "" : " " + ByteText.FromBytes(entry.Payload);
-        if (_names.TryAdd(entry.Id, ScreenText.Cut(VisibleText.Of(entry.Name + payload), ColumnCountMax)))
+        if (_names.TryAdd(entry.Id, TextOf(entry)))
         {
             _order.Enqueue(entry.Id);
             _ = _order.Count > Limits.HistoryKeyCountMax && _names.Remove(_order.Dequeue());
@@ -31,5 +30,11 @@ internal sealed class JobNames
     }
 
     /// <returns>Null if the event is older than the entries that were read.</returns>
-    public string? Of(EventId id) => _names.GetValueOrDefault(id);
+    public string? Of(HistoryEntry done) => done.Name.Length > 0 ? TextOf(done) : _names.GetValueOrDefault(done.Id);
+
+    private static string TextOf(HistoryEntry entry)
+    {
+        string payload = entry.Payload is null ? "" : " " + ByteText.FromBytes(entry.Payload);
+        return ScreenText.Cut(VisibleText.Of(entry.Name + payload), ColumnCountMax);
+    }
 }

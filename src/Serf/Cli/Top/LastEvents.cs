@@ -3,6 +3,8 @@ using System.Collections.Generic;
 using Serf.Agent.Results;
 using Serf.Cli.Client;
 using Serf.Cluster.History;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Top;
@@ -12,34 +14,66 @@ internal static class LastEvents
 {
     /// <summary>Searches at most one day back.</summary>
     /// <param name="floor">Events before this time are ignored. Milliseconds since 1970.</param>
+    /// <param name="queues">The agent may leave out their jobs, and all but the newest of their waiting events.</param>
     /// <param name="admits">
     /// Decides on each event, given the events so far, of which it may remove some. Null admits all.
     /// </param>
     /// <returns>The newest first.</returns>
     public static List<HistoryEntry> Read(
-        RpcClient client, int count, long floor = 0,
+        RpcClient client, int count, long floor = 0, List<QueueSummary>? queues = null,
         Func<HistoryEntry, List<HistoryEntry>, bool>? admits = null)
     {
-        long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        long since = Math.Max(DateTimeOffset.UtcNow.AddDays(-1).ToUnixTimeMilliseconds(), floor);
+        HistoryRequest request = new(since, "", Follow: false)
+        {
+            OnlyEvents = true,
+            Last = 2 * count,
+            LeftOut = queues?.FindAll(static queue => queue.IsQueue).ConvertAll(static queue => queue.Name),
+            OnlyNewest = queues?.FindAll(static queue => !queue.IsQueue).ConvertAll(static queue => queue.Name),
+        };
         List<HistoryEntry> events = [];
+        int readCount;
+        ulong oldestTime;
 
-        // The history can only be read forwards and may be long, so go back only as far as needed.
-        foreach (long span in (ReadOnlySpan<long>)[2000, 60_000, 3_600_000, 86_400_000])
+        // A rollout has many events, so the number that is needed shows only afterwards.
+        while (true)
         {
             events.Clear();
-            client.Call(RpcCommands.History, new HistoryRequest(Math.Max(now - span, floor), "", false));
+            readCount = 0;
+            oldestTime = ulong.MaxValue;
+            client.Call(RpcCommands.History, request);
             client.Follow<HistoryRecord>(Take);
-            if (events.Count == count || now - span <= floor)
+
+            // With fewer, the history has no more. With more, the agent has release 1.24, and has sent all.
+            if (readCount != request.Last || request.Last == Limits.HistoryCountMax)
             {
-                break;
+                return events;
             }
+
+            if (events.Count == count && events.TrueForAll(HasAllBatches))
+            {
+                return events;
+            }
+
+            request.Last = Math.Min(8 * request.Last, Limits.HistoryCountMax);
         }
 
-        return events;
+        bool HasAllBatches(HistoryEntry entry) => entry.Rollout == default || entry.Rollout.Time >= oldestTime;
 
         bool Take(HistoryRecord record)
         {
+            if (record.IsEnd)
+            {
+                return false;
+            }
+
             HistoryEntry entry = HistoryText.WithShownName(record.Entry);
+            readCount++;
+            if (entry.IsOfEvent)
+            {
+                oldestTime = Math.Min(oldestTime, entry.Id.Time);
+            }
+
             bool runs = entry.Kind is HistoryEntry.Event or HistoryEntry.CommandEvent || HistoryText.IsCatchUp(entry);
             if (runs && admits?.Invoke(entry, events) != false)
             {
@@ -47,7 +81,7 @@ internal static class LastEvents
                 events.RemoveRange(Math.Min(count, events.Count), Math.Max(events.Count - count, 0));
             }
 
-            return !record.IsEnd;
+            return true;
         }
     }
 }

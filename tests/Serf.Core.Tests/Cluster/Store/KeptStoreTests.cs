@@ -120,8 +120,7 @@ public class KeptStoreTests
         Assert.Equal("echo two"u8.ToArray(), Assert.Single(entries).Payload);
 
         (place, entries) = (default, []);
-        Assert.True(store.ReadNext(ref place, new HistoryFilter(since: 0, ByteString.FromText("ru")), entries));
-        Assert.DoesNotContain(entries, entry => entry.IsOfEvent);
+        Assert.False(store.ReadNext(ref place, new HistoryFilter(since: 0, ByteString.FromText("ru")), entries));
     }
 
     // A build between the releases 1.12 and 1.18 wrote this store.
@@ -230,6 +229,41 @@ public class KeptStoreTests
         Assert.Equal(["0 revoke anna", "4 revoke ben"], EventsOf(store).Select(one => $"{one.Position} {Describe(one)}"));
         Assert.Equal(11, store.ListIds(0, ulong.MaxValue, enoughCount: 99).Count);
         Assert.Empty(lines);
+    }
+
+    [Fact]
+    public void A_packed_file_of_revision_10_has_the_summaries_of_its_chunks()
+    {
+        List<string> lines = [];
+        MemoryDirectory folder = Load("version1-revision10");
+        EventStore store = Open(folder, "web1", lines);
+        long before = folder.ReadSize;
+
+        Assert.Equal(["event|1|revoke|anna|web1", "run|1|true", "event|282|revoke|ben|web1", "run|282|true"], Named("revoke"));
+        Assert.InRange(folder.ReadSize - before, 1, folder.Files["00000000000000000000.lz4"].Length + 92);
+        before = folder.ReadSize;
+        Assert.Empty(Named("other"));
+        Assert.Equal(before, folder.ReadSize);
+        Assert.Equal(282, EventsOf(store).Count);
+        Assert.Empty(lines);
+
+        IEnumerable<string> Named(string name) =>
+            HistoryOf(store, new HistoryFilter(since: 0, ByteString.FromText(name))).Select(Describe);
+    }
+
+    [Fact]
+    public void A_packed_file_without_summaries_is_read_once_for_a_name_that_it_lacks()
+    {
+        MemoryDirectory folder = Load("version1");
+        EventStore store = Open(folder, "kept", []);
+        List<string> deploys = [.. HistoryOf(store, new(since: 0, ByteString.FromText("deploy"))).Select(Describe)];
+        long before = folder.ReadSize;
+
+        Assert.Empty(HistoryOf(store, new(since: 0, ByteString.FromText("other"))));
+
+        Assert.Equal(before, folder.ReadSize);
+        Assert.NotEmpty(deploys);
+        Assert.Equal(deploys, HistoryOf(store, new(since: 0, ByteString.FromText("deploy"))).Select(Describe));
     }
 
     // Release 1.24 wrote this store on 4 January 2027, and has cancelled a fifth job. The world begins 11 days later.
@@ -361,13 +395,14 @@ public class KeptStoreTests
         return events;
     }
 
-    private static List<HistoryEntry> HistoryOf(EventStore store)
+    private static List<HistoryEntry> HistoryOf(EventStore store, HistoryFilter? filter = null)
     {
         List<HistoryEntry> entries = [];
         HistoryCursor cursor = default;
+        filter ??= new HistoryFilter(since: 0);
         for (bool hasMore = true; hasMore;)
         {
-            hasMore = store.ReadNext(ref cursor, 0, entries);
+            hasMore = store.ReadNext(ref cursor, filter, entries);
         }
 
         return entries;

@@ -82,7 +82,7 @@ public class PeerValueTests
         {
             int start = records.Length;
             EventRecord.Write(userEvent, 1_800_000_000_000, records);
-            segment.Add(records.Length - start, new RecordContent(userEvent.Id, 1_800_000_000_000, IsEvent: true));
+            segment.Add(StoreRecord.First(records.Written[start..]), new RecordContent(userEvent.Id, 1_800_000_000_000, IsEvent: true));
         }
 
         byte[] content = records.Written.ToArray();

@@ -50,7 +50,8 @@ public class StoreInvariantTests
     public void A_file_whose_chunks_do_not_cover_it_is_found()
     {
         StoreSegment segment = new(first: 0, isPacked: false);
-        segment.Add(20, new RecordContent(Event(1).Id, Now, IsEvent: true));
+        using ByteBuffer records = new();
+        segment.WriteIdOnly(Event(1).Id, records);
         segment.Verify();
 
         segment.Size++;

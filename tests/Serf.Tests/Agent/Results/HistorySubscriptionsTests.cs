@@ -67,6 +67,16 @@ public sealed class HistorySubscriptionsTests
     }
 
     [Fact]
+    public void A_follower_of_the_newest_entries_gets_those_and_all_later_ones()
+    {
+        Sink sink = new();
+        Array.ForEach(["a", "b", "c"], name => Happen(name));
+        _book.Read(new HistoryRequest(0, "", Follow: true) { Last = 2 }, sink);
+        Array.ForEach(["d", "e", "f"], name => Happen(name));
+        Assert.Equal(["event b", "event c", "event d", "event e", "event f"], sink.Lines);
+    }
+
+    [Fact]
     public void A_full_set_forgets_its_oldest_item()
     {
         RecentSet<int> set = new(countMax: 2);

@@ -22,8 +22,14 @@ internal static class SegmentPacker
     /// </summary>
     public const int TrailerSize = 16;
 
-    // A bit of the number that may end a table. Releases before 1.24 do not read that far.
+    // Bits of the number that may follow the sums. Release 1.24 knows the first, and earlier ones do not read that far.
     private const ulong CompactedFlag = 1;
+    private const ulong SummariesFlag = 2;
+
+    // What the table has for the summary of a chunk.
+    private const byte NoSummary = 0;
+    private const byte SharedSummary = 1;
+    private const byte OwnSummary = 2;
 
     private static ReadOnlySpan<byte> Mark => "serflz4\x01"u8;
 
@@ -51,11 +57,9 @@ internal static class SegmentPacker
                 return null;
             }
 
-            int end = chunk + 1 < chunks.Length ? chunks[chunk + 1].FirstIndex : open.Count;
             long offset = output.Length;
             int size = Lz4Block.Pack(records, output);
-            packed.AddPacked(
-                chunks[chunk] with { Offset = offset, Size = size }, end - chunks[chunk].FirstIndex);
+            packed.AddPacked(chunks[chunk] with { Offset = offset, Size = size }, open.EventCountOf(chunk));
         }
 
         foreach (ref readonly StoreSegment.BlockPart part in open.Parts)
@@ -83,10 +87,9 @@ internal static class SegmentPacker
         Varint.Write((ulong)chunks.Length, output);
         for (int index = 0; index < chunks.Length; index++)
         {
-            int end = index + 1 < chunks.Length ? chunks[index + 1].FirstIndex : segment.Count;
             Varint.Write((ulong)chunks[index].Size, output);
             Varint.Write((ulong)chunks[index].RawSize, output);
-            Varint.Write((ulong)(end - chunks[index].FirstIndex), output);
+            Varint.Write((ulong)segment.EventCountOf(index), output);
         }
 
         Varint.Write((ulong)segment.Parts.Length, output);
@@ -97,9 +100,11 @@ internal static class SegmentPacker
             Varint.Write(part.Sum, output);
         }
 
-        if (segment.IsCompacted)
+        Varint.Write(SummariesFlag | (segment.IsCompacted ? CompactedFlag : 0), output);
+        WriteSummaries(chunks, output);
+        foreach (ref readonly StoreSegment.BlockPart part in segment.Parts)
         {
-            Varint.Write(CompactedFlag, output);
+            Varint.WriteFixed(part.Slices, sizeof(uint), output);
         }
 
         int size = output.Length - start;
@@ -166,7 +171,13 @@ internal static class SegmentPacker
             }
         }
 
-        segment.IsCompacted = !parts.Rest.IsEmpty && (parts.Number() & CompactedFlag) != 0;
+        ulong flags = parts.Rest.IsEmpty ? 0 : parts.Number();
+        segment.IsCompacted = (flags & CompactedFlag) != 0;
+        if ((flags & SummariesFlag) != 0)
+        {
+            ReadSummaries(ref parts, segment);
+            ReadSlices(ref parts, partCount, segment);
+        }
 
         // Ignore an event time that no clock can reach. The remaining events may be as late as the end of
         // their last block.
@@ -174,5 +185,57 @@ internal static class SegmentPacker
             ? timeMax
             : (blockMax * BlockChecksums.BlockSize) + BlockChecksums.BlockSize - 1;
         return !parts.IsDamaged;
+    }
+
+    private static void WriteSummaries(ReadOnlySpan<StoreSegment.Chunk> chunks, ByteBuffer output)
+    {
+        ChunkSummary? previous = null;
+        foreach (ref readonly StoreSegment.Chunk chunk in chunks)
+        {
+            if (chunk.Summary is null)
+            {
+                output.WriteByte(NoSummary);
+            }
+            else if (chunk.Summary == previous)
+            {
+                output.WriteByte(SharedSummary);
+            }
+            else
+            {
+                output.WriteByte(OwnSummary);
+                chunk.Summary.Write(output);
+            }
+
+            previous = chunk.Summary;
+        }
+    }
+
+    private static void ReadSlices(ref VarintReader parts, ulong partCount, StoreSegment segment)
+    {
+        // If a part was left out, the others keep all their slices.
+        if (partCount != (ulong)segment.Parts.Length)
+        {
+            return;
+        }
+
+        for (int part = 0; part < segment.Parts.Length; part++)
+        {
+            segment.SetSlices(part, (uint)parts.Fixed(sizeof(uint)));
+        }
+    }
+
+    private static void ReadSummaries(ref VarintReader parts, StoreSegment segment)
+    {
+        ChunkSummary? previous = null;
+        for (int chunk = 0; chunk < segment.Chunks.Length; chunk++)
+        {
+            previous = parts.Number(OwnSummary) switch
+            {
+                OwnSummary => ChunkSummary.Read(ref parts),
+                SharedSummary => previous,
+                _ => null,
+            };
+            segment.SetSummary(chunk, previous);
+        }
     }
 }

@@ -112,9 +112,18 @@ internal readonly ref struct StoreRecord
         return true;
     }
 
-    /// <summary>The size of the first record with its header. Only for records that this process has written.</summary>
-    public static int SizeOfFirst(ReadOnlySpan<byte> records) =>
-        HeaderSize + BinaryPrimitives.ReadInt32LittleEndian(records);
+    /// <summary>The first record, without a check. Only for records that this process has written.</summary>
+    public static StoreRecord First(ReadOnlySpan<byte> records)
+    {
+        int end = HeaderSize + BinaryPrimitives.ReadInt32LittleEndian(records);
+        return new StoreRecord
+        {
+            Kind = records[HeaderSize],
+            Body = records[(HeaderSize + 1)..end],
+            Whole = records[..end],
+            Rest = records[end..],
+        };
+    }
 
     /// <summary>Writes the record with another kind.</summary>
     public void CopyAs(byte kind, ByteBuffer output)

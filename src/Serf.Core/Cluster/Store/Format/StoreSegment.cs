@@ -29,6 +29,10 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
     private readonly List<BlockPart> _parts = [];
     private bool _isChunkClosed;
 
+    // A compacted file can have thousands of tiny chunks. They share summaries, which would otherwise fill the memory.
+    private ChunkSummary? _summary;
+    private long _summaryEnd;
+
     // Readers count the events of a chunk to find their positions, so positions without an event must come last.
     private bool _endsWithIdOnly;
 
@@ -112,16 +116,16 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
 
     /// <summary>Notes a record that was written at the end of an open segment.</summary>
     /// <param name="content">Null for a record of an unknown kind.</param>
-    /// <param name="kind">The kind of the record.</param>
-    public void Add(int size, RecordContent? content, byte kind = 0)
+    public void Add(in StoreRecord record, RecordContent? content)
     {
+        int size = record.Whole.Length;
+        byte kind = record.Kind;
         if (BeginsChunk(kind))
         {
-            _chunks.Add(new Chunk { Offset = Size, FirstIndex = Count });
-            _isChunkClosed = false;
-            _endsWithIdOnly = false;
+            BeginChunk();
         }
 
+        _summary!.Add(record);
         ref Chunk chunk = ref CollectionsMarshal.AsSpan(_chunks)[^1];
         chunk.Size += size;
         chunk.RawSize += size;
@@ -150,7 +154,7 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
     {
         int start = output.Length;
         RecordContent.Write(StoreRecord.ExcludedKind, id, output);
-        Add(output.Length - start, new RecordContent(id, AcceptedAt: 0, IsEvent: false), StoreRecord.ExcludedKind);
+        Add(StoreRecord.First(output.Written[start..]), new RecordContent(id, AcceptedAt: 0, IsEvent: false));
         Count++;
         _endsWithIdOnly = true;
     }
@@ -198,6 +202,17 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
         _parts.Add(new BlockPart { Chunk = chunk, Block = block, Sum = amount, Slices = slices });
     }
 
+    public void SetSummary(int chunk, ChunkSummary? summary) =>
+        CollectionsMarshal.AsSpan(_chunks)[chunk].Summary = summary;
+
+    public void SetSlices(int part, uint slices) => CollectionsMarshal.AsSpan(_parts)[part].Slices = slices;
+
+    /// <summary>The number of positions in a chunk.</summary>
+    public int EventCountOf(int chunk) =>
+        (chunk + 1 < _chunks.Count ? _chunks[chunk + 1].FirstIndex : Count) - _chunks[chunk].FirstIndex;
+
+    public ReadOnlySpan<BlockPart> PartsOf(int chunk) => Parts[FirstPartOf(chunk)..FirstPartOf(chunk + 1)];
+
     /// <summary>The chunk that contains the event at a position of this segment.</summary>
     public int ChunkOf(ulong position) =>
         Math.Max(_chunks.FindLastIndex(chunk => First + (ulong)chunk.FirstIndex <= position), 0);
@@ -232,6 +247,39 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
         }
     }
 
+    private int FirstPartOf(int chunk)
+    {
+        int low = 0;
+        int high = _parts.Count;
+        while (low < high)
+        {
+            int middle = (low + high) / 2;
+            if (_parts[middle].Chunk < chunk)
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle;
+            }
+        }
+
+        return low;
+    }
+
+    private void BeginChunk()
+    {
+        if (_summary is null || Size >= _summaryEnd)
+        {
+            _summary = new ChunkSummary();
+            _summaryEnd = Size + ChunkSize;
+        }
+
+        _chunks.Add(new Chunk { Offset = Size, FirstIndex = Count, Summary = _summary });
+        _isChunkClosed = false;
+        _endsWithIdOnly = false;
+    }
+
     private bool BeginsChunk(byte kind)
     {
         if (_chunks.Count == 0 || _isChunkClosed)
@@ -262,6 +310,9 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
 
         /// <summary>The index of its first event in the segment.</summary>
         public int FirstIndex;
+
+        /// <summary>Null in a file that an earlier release has packed, until the history has read the chunk.</summary>
+        public ChunkSummary? Summary;
     }
 
     /// <summary>The events of one block of Lamport times in one chunk.</summary>
@@ -272,8 +323,8 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
         public int Chunk;
 
         /// <summary>
-        /// A bit for each 32nd of the block about whose events the chunk may have records. No file has these bits, so
-        /// all are set for a segment that was packed before the start.
+        /// A bit for each 32nd of the block about whose events the chunk may have records. All are set in a file that
+        /// an earlier release has packed.
         /// </summary>
         public uint Slices;
     }

@@ -150,7 +150,7 @@ internal sealed class DamagedSegment
         output.Write(record);
         while (StoreRecord.TryRead(ref record, out StoreRecord read))
         {
-            segment.Add(read.Whole.Length, RecordContent.Of(read), read.Kind);
+            segment.Add(read, RecordContent.Of(read));
         }
     }
 

@@ -314,7 +314,7 @@ internal static class StoreLoader
         while (StoreRecord.TryRead(ref records, out StoreRecord record))
         {
             RecordContent? one = RecordContent.Of(record);
-            segment.Add(record.Whole.Length, one, record.Kind);
+            segment.Add(record, one);
             if (one is { IsEvent: true })
             {
                 found.Add(one.Value.Id);

@@ -32,6 +32,9 @@ internal sealed class CompactedEvents(string jobName) : IPastEvents
 
     public void FindLast(int count, Action<ulong> found) => _events.FindLast(count, found);
 
+    public void FindLastOfNames(ulong from, int count, int nameCount, Action<List<ulong>, ulong> found) =>
+        _events.FindLast(0, end => found([.. Enumerable.Range((int)from, (int)(end - from)).Select(at => (ulong)at).Reverse()], end));
+
     public void FindPosition(EventId id, Action<ulong?> found) => _events.FindPosition(id, found);
 
     public void ReadHistory(

@@ -4,6 +4,7 @@ using System.Text;
 using Serf.Agent.Json;
 using Serf.Agent.Results;
 using Serf.Cluster.History;
+using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Rpc.Server;
 
@@ -22,12 +23,14 @@ internal sealed class HistoryFeed(HttpSession session, IClientAgent agent, Event
     {
         TimeSpan since = TimeSpan.FromHours(1);
         bool follow = false;
+        int last = 0;
         string name = request.Parameters.Take("name").ToString();
         List<string> nodes = request.Parameters.TakeAll("node").ConvertAll(static node => node.ToString());
         RpcMembers members = new(agent.Members());
         HistoryView view = new(members, NodeNames.In(nodes, members), feeds.Node.ToString());
         HttpError? rejection = request.Parameters.Take("since", ref since)
             ?? request.Parameters.Take("follow", ref follow)
+            ?? request.Parameters.Take("last", Limits.HistoryCountMax, ref last)
             ?? request.Parameters.Rest()
             ?? (follow && view.Error is { } error ? new HttpError(400, error)
                 : feeds.HasRoom ? null
@@ -43,7 +46,7 @@ internal sealed class HistoryFeed(HttpSession session, IClientAgent agent, Event
         if (view.Error is not null || feed.TryBegin())
         {
             feeds.Others.Add(feed);
-            agent.ReadHistory(view.Request(since, name, follow), feed);
+            agent.ReadHistory(view.Request(since, name, follow, last), feed);
         }
 
         return null;

@@ -8,7 +8,7 @@ namespace Serf.Agent.Api.Http.Endpoints;
 
 /// <summary>
 /// The last events of the names that were used last, however many events of other names came after them.
-/// After a restart, the first client makes it read the event store. Node thread only.
+/// After a restart, the first client makes it read those from the event store. Node thread only.
 /// </summary>
 internal sealed class LastEventsByName(IPastEvents past)
 {
@@ -30,7 +30,14 @@ internal sealed class LastEventsByName(IPastEvents past)
 
     /// <param name="count">For each name.</param>
     /// <param name="found">Receives the events, oldest first.</param>
-    public void Find(int count, Action<List<Entry>> found) => past.FindLast(0, end => ReadUntil(end, () =>
+    public void Find(int count, Action<List<Entry>> found) => past.FindLastOfNames(
+        _next, EventEndpoints.EventsPerNameMax, NameCountMax, (positions, end) => ReadAll(positions, () =>
+        {
+            _next = Math.Max(_next, end);
+            found(Last(count));
+        }));
+
+    private List<Entry> Last(int count)
     {
         List<Entry> all = [];
         foreach (List<Entry> entries in _names.Values)
@@ -39,18 +46,19 @@ internal sealed class LastEventsByName(IPastEvents past)
         }
 
         all.Sort(static (left, right) => left.Position.CompareTo(right.Position));
-        found(all);
-    }));
+        return all;
+    }
 
-    private void ReadUntil(ulong end, Action onCompleted)
+    /// <param name="positions">The newest first.</param>
+    private void ReadAll(List<ulong> positions, Action onCompleted)
     {
-        ulong start = _next;
-        if (start >= end)
+        if (positions is not [.., ulong start])
         {
             onCompleted();
             return;
         }
 
+        positions.RemoveAt(positions.Count - 1);
         past.Read(start, (events, next, _) =>
         {
             ulong position = next - (ulong)events.Count;
@@ -59,8 +67,7 @@ internal sealed class LastEventsByName(IPastEvents past)
                 Add(new Entry(userEvent, Math.Min(userEvent.Position, position++), CameAt: 0));
             }
 
-            _next = Math.Max(_next, next);
-            ReadUntil(next > start ? end : 0, onCompleted);
+            ReadAll(positions, onCompleted);
         });
     }
 
