@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Primitives;
 
 namespace Serf.Cluster.Handlers;
 
@@ -9,8 +10,11 @@ namespace Serf.Cluster.Handlers;
 /// </summary>
 internal sealed class HandlerMatcher
 {
-    // The filters of each command.
-    private readonly List<EventFilter>[] _handlers;
+    // The filters of each command for events.
+    private readonly List<List<EventFilter>> _handlers = [];
+
+    // Those of each command for jobs, by their names. An event is not compared with the names of other queues.
+    private readonly Dictionary<ByteString, List<List<EventFilter>>> _workers = new(ByteString.Comparer);
     private readonly bool _hasStore;
 
     /// <param name="hasStore">User events may come from an event store.</param>
@@ -27,12 +31,16 @@ internal sealed class HandlerMatcher
             own.Add(handler.Filter);
         }
 
-        _handlers = [.. filters.Values];
+        foreach (List<EventFilter> own in filters.Values)
+        {
+            Add(own);
+        }
+
         _hasStore = hasStore;
     }
 
     /// <summary>No handler is configured.</summary>
-    public bool IsEmpty => _handlers.Length == 0;
+    public bool IsEmpty => _handlers.Count == 0 && _workers.Count == 0;
 
     /// <summary>Whether the event's arrival can start a run. Handlers for jobs get them from the work queue.</summary>
     public bool StartsRun(SerfEvent serfEvent)
@@ -55,8 +63,41 @@ internal sealed class HandlerMatcher
     /// store.</summary>
     public int Count(HandlerInvocation invocation)
     {
+        int count = Count(_handlers, invocation);
+        if (invocation.Event is UserEvent job && _workers.TryGetValue(job.Name, out List<List<EventFilter>>? workers))
+        {
+            count += Count(workers, invocation);
+        }
+
+        return count;
+    }
+
+    private void Add(List<EventFilter> filters)
+    {
+        if (!filters.TrueForAll(static filter => filter.IsForJobs))
+        {
+            _handlers.Add(filters);
+            return;
+        }
+
+        foreach (EventFilter filter in filters)
+        {
+            if (!_workers.TryGetValue(filter.Name, out List<List<EventFilter>>? workers))
+            {
+                _workers.Add(filter.Name, workers = []);
+            }
+
+            if (!workers.Contains(filters))
+            {
+                workers.Add(filters);
+            }
+        }
+    }
+
+    private int Count(List<List<EventFilter>> handlers, HandlerInvocation invocation)
+    {
         int count = 0;
-        foreach (List<EventFilter> filters in _handlers)
+        foreach (List<EventFilter> filters in handlers)
         {
             int own = 0;
             foreach (EventFilter filter in filters)

@@ -146,6 +146,19 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
         return Application is null ? found : found.Or(Application.Defaults);
     }
 
+    public bool Matches(SerfEvent serfEvent)
+    {
+        foreach (EventFilter filter in Filters)
+        {
+            if (filter.Matches(serfEvent))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>An event can be taken out.</summary>
     /// <param name="takesStored">False to leave events to the store.</param>
     public bool IsReady(long now, bool takesStored) =>
@@ -162,6 +175,9 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
 
     /// <summary>Whether the command runs or waits for its turn.</summary>
     public bool IsActive { get; set; }
+
+    /// <summary>Only <see cref="AwakeHandlers"/> sets this.</summary>
+    public bool IsResting { get; set; }
 
     /// <summary>When the last run began, by <see cref="IHandlerHost.Now"/>.</summary>
     public long BegunAt { get; set; }

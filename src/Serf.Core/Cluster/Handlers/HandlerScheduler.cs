@@ -22,6 +22,9 @@ internal sealed class HandlerScheduler(
     private readonly List<HandlerQueue> _slots = [];
     private long _arrivalCount;
 
+    // As the slots have last been told.
+    private bool _hadFreeProcess;
+
     public HandlerTable Table { get; } = new(observer, host, queueDepthMax);
 
     public CheckpointSchedule Checkpoints => field ??= new(Table, Observer, Host);
@@ -100,7 +103,7 @@ internal sealed class HandlerScheduler(
         }
 
         RecordPosition(invocation.Event);
-        foreach (HandlerQueue queue in Table.Queues)
+        foreach (HandlerQueue queue in Table.Awake.Queues)
         {
             int lost = queue.Accept(invocation).Lost;
             DroppedCount += lost;
@@ -119,7 +122,7 @@ internal sealed class HandlerScheduler(
     public void Merging(HandlerInvocation invocation)
     {
         RecordPosition(invocation.Event);
-        foreach (HandlerQueue queue in Table.Queues)
+        foreach (HandlerQueue queue in Table.Awake.Queues)
         {
             queue.Stored?.Merging((UserEvent)invocation.Event);
         }
@@ -240,6 +243,7 @@ internal sealed class HandlerScheduler(
             return false;
         }
 
+        Table.Awake.Wake(queue);
         queue.Repeat(WithNextArrival(invocation));
         Activate(queue);
         return true;
@@ -432,7 +436,7 @@ internal sealed class HandlerScheduler(
         Activate(queue);
         if (invocation.Source is { } source)
         {
-            foreach (HandlerQueue other in Table.Queues)
+            foreach (HandlerQueue other in Table.Awake.Queues)
             {
                 // A reload has given the events to another command, which has waited for the end of this run.
                 if (other != queue && other.Source == source)
@@ -482,7 +486,7 @@ internal sealed class HandlerScheduler(
         }
 
         long now = Host.Now;
-        foreach (HandlerQueue queue in Table.Queues)
+        foreach (HandlerQueue queue in Table.Awake.Queues)
         {
             if (!queue.IsActive && queue.Source is { ReadyAt: not long.MaxValue } stored)
             {
@@ -739,8 +743,15 @@ internal sealed class HandlerScheduler(
     // The handler that has waited longest asks first, in case there are too few processes for all.
     private long ShareJobs()
     {
+        bool isLeaving = LeavesStored || EndsJobs || Host.IsEnding;
+        if (isLeaving || HasFreeProcess != _hadFreeProcess)
+        {
+            _hadFreeProcess = HasFreeProcess;
+            Table.Awake.WakeAll();
+        }
+
         _slots.Clear();
-        foreach (HandlerQueue queue in Table.Queues)
+        foreach (HandlerQueue queue in Table.Awake.Queues)
         {
             if (queue.Slot is not null)
             {
@@ -758,8 +769,13 @@ internal sealed class HandlerScheduler(
         foreach (HandlerQueue queue in _slots)
         {
             bool canStart = !queue.IsActive && (queue.IsWorker || HasFreeProcess) && queue.Client?.IsSilent != true;
-            bool isLeaving = LeavesStored || EndsJobs || Host.IsEnding;
-            next = Math.Min(next, queue.Slot!.Share(canStart, isLeaving, queue.RestartAt, queue.IsUnanswered));
+            long dueAt = queue.Slot!.Share(canStart, isLeaving, queue.RestartAt, queue.IsUnanswered);
+            if (dueAt == long.MaxValue)
+            {
+                Table.Awake.OfferRest(queue, Host.Now);
+            }
+
+            next = Math.Min(next, dueAt);
         }
 
         return next;

@@ -21,6 +21,8 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
     /// <summary>Only for reading. Through an interface, each loop over it would allocate.</summary>
     public List<HandlerQueue> Queues => _queues;
 
+    public AwakeHandlers Awake => field ??= new(_queues, host);
+
     /// <summary>
     /// Assigns each handler a checkpoint in the event store. Set this before the first
     /// <see cref="Configure"/>.
@@ -42,7 +44,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
         get
         {
             ulong first = ulong.MaxValue;
-            foreach (HandlerQueue queue in _queues)
+            foreach (HandlerQueue queue in Awake.Queues)
             {
                 first = Math.Min(first, queue.Stored?.FirstNeeded ?? first);
             }
@@ -58,6 +60,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
     /// <param name="end">The position of the next stored event. New handlers begin there.</param>
     public void Configure(IReadOnlyList<HandlerRule> handlers, ulong end)
     {
+        Awake.WakeAll();
         List<HandlerQueue> previous = [.. _queues];
         _queues.Clear();
         Dictionary<(HandlerGroup, int), HandlerQueue> known = [];
@@ -111,6 +114,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
             }
         }
 
+        Awake.Reset();
         OpenCheckpoints();
         SaveCheckpoints();
     }
@@ -121,7 +125,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
         EventHandling handling = default;
         foreach (HandlerQueue queue in _queues)
         {
-            if (!queue.Filters.Exists(filter => filter.Matches(userEvent)))
+            if (!queue.Matches(userEvent))
             {
                 continue;
             }
@@ -221,6 +225,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
     public void Remove(HandlerQueue queue)
     {
         _queues.Remove(queue);
+        Awake.Queues.Remove(queue);
         queue.Slot?.Remove();
         if (queue.Source is { } source)
         {
@@ -283,6 +288,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
             queue.Source.Filters = queue.Filters;
             queue.Stored?.IsOnce = queue.IsOnce;
             queue.Slot?.StartsProcesses = !queue.IsWorker;
+            queue.Slot?.OnGiven = () => Awake.Wake(queue);
             queue.Source.Checkpoint.Key = queue.Key;
             queue.Source.Checkpoint.IsRemoved = false;
         }

@@ -30,6 +30,14 @@ internal interface IHandlerHost
     /// end.</returns>
     IOrphanedHandler? FindOrphan(int process, ulong start, bool isWorker);
 
+    /// <summary>See <see cref="AwakeHandlers"/>.</summary>
+    /// <returns>False if the handler's program still needs attention.</returns>
+    bool TryBeginRest(HandlerQueue queue) => true;
+
+    void EndRest(HandlerQueue queue)
+    {
+    }
+
     /// <summary>Schedules work on the thread that owns the handlers. May be called from any thread.</summary>
     void Post(Action work);
 }

@@ -59,7 +59,7 @@ internal sealed class MemberEventOrder(HandlerTable table, IHandlerObserver obse
     public long Advance(long now)
     {
         long next = long.MaxValue;
-        foreach (HandlerQueue queue in table.Queues)
+        foreach (HandlerQueue queue in table.Awake.Queues)
         {
             if (queue is not { HandlesOnlyMembers: true, Running: MemberEvent } || _late.Contains(queue)
                 || !CanHoldOthers(queue))

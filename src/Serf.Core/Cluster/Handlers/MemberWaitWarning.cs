@@ -23,7 +23,7 @@ internal sealed class MemberWaitWarning(
     {
         long next = long.MaxValue;
         bool hasBacklog = false;
-        foreach (HandlerQueue queue in table.Queues)
+        foreach (HandlerQueue queue in table.Awake.Queues)
         {
             // A late script has had its own warning.
             if (queue is not { IsWorker: false, FirstWaiting: { Event: MemberEvent } first } || order.IsLate(queue))

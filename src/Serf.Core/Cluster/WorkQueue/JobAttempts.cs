@@ -17,6 +17,9 @@ internal sealed class JobConsumer(IJobHandler handler)
     /// <summary>The names of its queues. The one that has waited longest for its turn is first.</summary>
     public List<ByteString> Names { get; } = [];
 
+    /// <summary>The <see cref="JobQueue.BitOf"/> each of its names.</summary>
+    public ulong NameBits { get; set; }
+
     /// <summary>How many jobs the handler wants now.</summary>
     public int WantedCount { get; set; }
 

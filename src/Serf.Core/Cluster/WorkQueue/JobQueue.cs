@@ -18,6 +18,9 @@ internal sealed class JobQueue(ByteString name)
     /// <summary>See <see cref="EventOrigin.HashOf"/>.</summary>
     public uint Hash { get; } = EventOrigin.HashOf(name.Span);
 
+    /// <summary>One of 64 bits, so that one comparison tells most sets of queues apart.</summary>
+    public static ulong BitOf(uint hash) => 1UL << (int)(hash % 64);
+
     /// <summary>Rises by one when the queue is declared or deleted. The highest value wins.</summary>
     public ulong Epoch { get; set; }
 

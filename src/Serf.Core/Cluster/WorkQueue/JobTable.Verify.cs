@@ -22,6 +22,7 @@ internal sealed partial class JobTable
         foreach (JobQueue queue in Queues)
         {
             Invariant.Holds(Find(queue.Name) == queue);
+            Invariant.Holds(BusyQueues.Contains(queue) == queue.Open.Count > 0, "a queue with open jobs is busy");
             VerifyQueue(queue, totals);
             jobCount += queue.Count;
         }

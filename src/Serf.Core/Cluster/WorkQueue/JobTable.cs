@@ -27,6 +27,9 @@ internal sealed partial class JobTable(long room)
 
     public List<JobQueue> Queues { get; } = [];
 
+    /// <summary>Those that have <see cref="JobQueue.Open"/> jobs.</summary>
+    public List<JobQueue> BusyQueues { get; } = [];
+
     /// <summary>The open jobs that have a time limit, the earliest first.</summary>
     public SortedSet<Job> Expiring { get; } = new(Job.ByExpiry);
 
@@ -476,6 +479,14 @@ internal sealed partial class JobTable(long room)
         else
         {
             Place(queue.Open, job, isAdded);
+            if (queue.Open.Count == 0)
+            {
+                BusyQueues.Remove(queue);
+            }
+            else if (isAdded && queue.Open.Count == 1)
+            {
+                BusyQueues.Add(queue);
+            }
 
             // A delayed job is not among these, so a fast clock cannot end it before its time.
             if (job.ExpiresAt < long.MaxValue)

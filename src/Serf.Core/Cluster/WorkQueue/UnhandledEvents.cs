@@ -187,8 +187,19 @@ internal sealed class UnhandledEvents(NodeContext node, JobTable table, StoreWri
     public override void Advance(Instant now) => Refresh(now);
 
     /// <returns>Null unless the event waits, and is among the newest of its name.</returns>
-    public JobInfo? Find(EventId id) =>
-        Queues.Where(queue => queue.Waiting!.IsInMemory(id)).SelectMany(List).FirstOrDefault(one => one.Id == id);
+    public JobInfo? Find(EventId id)
+    {
+        foreach (JobQueue queue in table.Queues)
+        {
+            if (queue.HasWaiting && queue.Waiting!.IsInMemory(id)
+                && List(queue).FirstOrDefault(one => one.Id == id) is { } found)
+            {
+                return found;
+            }
+        }
+
+        return null;
+    }
 
     /// <summary>The newest waiting events, oldest first.</summary>
     public IEnumerable<JobInfo> List(JobQueue queue)
