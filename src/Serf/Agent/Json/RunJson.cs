@@ -29,8 +29,15 @@ internal static class RunJson
         json.Key("counted"u8).Bool(outcome.Of(node) != NodeOutcome.Excused);
         if (namesOthers)
         {
-            _ = report.ReplacedBy is { } newer ? json.Text("replaced_by"u8, newer.ToString()) : json;
-            _ = report.IsOutOfOrder ? json.Text("out_of_order_with"u8, $"{report.OutOfOrderWith}") : json;
+            if (report.ReplacedBy is { } newer)
+            {
+                json.Text("replaced_by"u8, newer.ToString());
+            }
+
+            if (report.IsOutOfOrder)
+            {
+                json.Text("out_of_order_with"u8, $"{report.OutOfOrderWith}");
+            }
         }
 
         _ = report.Signer.Length > 0 ? json.Text("signer"u8, report.Signer) : json;

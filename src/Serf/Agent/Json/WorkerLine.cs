@@ -31,7 +31,11 @@ internal static class WorkerLine
                 }
 
                 WriteSender(user.Sender, json);
-                _ = user.Trace is { } trace ? json.Text("traceparent"u8, trace) : json;
+                if (user.Trace is { } trace)
+                {
+                    json.Text("traceparent"u8, trace);
+                }
+
                 _ = invocation.FilePath is { } file ? json.Text("file"u8, file) : json;
                 break;
             case QueryEvent query:

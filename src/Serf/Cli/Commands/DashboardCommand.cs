@@ -50,11 +50,6 @@ internal sealed class DashboardCommand(FlagSet flags) : ClientCommand(flags)
 
     protected override int Run(CliContext context)
     {
-        if (!Flags.Arguments.IsEmpty)
-        {
-            throw Misuse("This command takes no arguments.");
-        }
-
         bool isJson = IsJson(_format);
         using RpcClient client = Connect(context, "Error querying agent: ");
         DashboardReply reply = Ask(client);
