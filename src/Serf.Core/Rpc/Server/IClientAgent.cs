@@ -71,6 +71,9 @@ internal interface IClientAgent
     /// <inheritdoc cref="SerfNode.CheckKept"/>
     List<KeptStatus> Kept() => [];
 
+    /// <summary>Whether the node knows this kept name as that of a deploy.</summary>
+    bool IsDeploy(ByteString name) => false;
+
     /// <summary>Holds or renews the session's claim to a turn.</summary>
     /// <returns>Null, or the reason for a refusal.</returns>
     string? Claim(RpcSession holder, ClaimRequest request) => "this node holds no claims";

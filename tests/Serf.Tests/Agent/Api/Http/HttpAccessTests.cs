@@ -277,6 +277,22 @@ public sealed class HttpAccessTests
         Assert.Contains("swordfish", bed.Get("/v1/targets?port=1", Token).Body, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("/v1/members")]
+    [InlineData("/v1/members/web1")]
+    [InlineData("/v1/targets?port=1")]
+    public void A_local_user_sees_the_payloads_of_kept_events_only_for_open_names(string path)
+    {
+        HttpFixture bed = NewBed(Caller.LocalUser);
+        bed.Put("web1", tags: ["kept.password=swordfish", $"kept.{Open}=debug"]);
+
+        string body = bed.Get(path).Body;
+
+        Assert.Contains("debug", body, StringComparison.Ordinal);
+        Assert.DoesNotContain("swordfish", body, StringComparison.Ordinal);
+        Assert.Equal(401, bed.Get("/v1/members?tag=kept.password=s.*").Status);
+    }
+
     [Fact]
     public void An_outdated_token_closes_nothing_and_a_missing_one_names_the_command()
     {

@@ -4,7 +4,6 @@ using System.Globalization;
 using System.Linq;
 using Serf.Agent.Json;
 using Serf.Cluster;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Coordinates;
 using Serf.Primitives;
@@ -35,7 +34,7 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
         ByteString near = parameters.Take("near");
         string version = parameters.Take("version").ToString();
         HttpError? rejection = parameters.Take("wait", ref wait);
-        HttpError? invalid = Select(parameters, out MembersFilteredRequest filter, out List<MemberInfo> found);
+        HttpError? invalid = Select(request, out MembersFilteredRequest filter, out List<MemberInfo> found);
         rejection ??= invalid ?? (near.IsEmpty || Find(agent, near) is not null ? null : Unknown(400, near));
         if (rejection is not null)
         {
@@ -70,6 +69,7 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
                 return new JsonWriter().BeginObject().Text("error"u8, error).EndObject();
             }
 
+            members = members.ConvertAll(new PayloadTags(agent, request.Caller).HideIn);
             string next = VersionOf(members);
             return isOver || next != present ? Write(members, center, next) : null;
         }
@@ -83,7 +83,7 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
             return error ?? Unknown(404, request.Name);
         }
 
-        RpcMember shown = new RpcMembers([member], isDetailed: true)[0];
+        RpcMember shown = new RpcMembers([new PayloadTags(agent, request.Caller).HideIn(member)], isDetailed: true)[0];
         return request.Reply(MemberJson.Begin(shown, new JsonWriter()).EndObject());
     }
 
@@ -94,7 +94,7 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
         HttpError? error = request.Parameters.Take("port", ushort.MaxValue, ref port);
 
         // A member that is expected back stays a target: otherwise no alert could detect that it is down.
-        HttpError? invalid = Select(request.Parameters, out MembersFilteredRequest filter, out List<MemberInfo> found);
+        HttpError? invalid = Select(request, out MembersFilteredRequest filter, out List<MemberInfo> found);
         found.RemoveAll(member => member.Address.IsNone
             || (filter.Status.IsEmpty && member.Status != MemberStatus.Alive && !member.IsExpected));
 
@@ -105,16 +105,6 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
         if (error is not null)
         {
             return error;
-        }
-
-        // With filters, a caller could find a value out letter by letter.
-        Predicate<ByteString> isHidden = request.Caller == HttpCaller.Remote ? FindPayloadTags() : static _ => false;
-        foreach ((ByteString key, _) in filter.Tags.Entries)
-        {
-            if (isHidden(key))
-            {
-                return HttpGate.NeedsToken;
-            }
         }
 
         JsonWriter json = new JsonWriter().BeginArray();
@@ -134,7 +124,7 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
 
                 if (labels.Add(ByteText.FromBytes(label)))
                 {
-                    json.Text(label, isHidden(key) ? "..."u8 : value.Span);
+                    json.Text(label, value.Span);
                 }
             }
 
@@ -172,22 +162,6 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
         return request.Reply(json.EndArray().EndObject());
     }
 
-    // The tag of a kept event shows its payload, while that of a deploy shows a label.
-    private Predicate<ByteString> FindPayloadTags()
-    {
-        HashSet<string> ofDeploys = [];
-        foreach (KeptStatus status in agent.Kept())
-        {
-            if (status.IsDeploy)
-            {
-                ofDeploys.Add(KeptEntry.TagPrefix + status.Name);
-            }
-        }
-
-        return key => $"{key}".StartsWith(KeptEntry.TagPrefix, StringComparison.Ordinal)
-            && !ofDeploys.Contains($"{key}");
-    }
-
     // Without the times and reasons of changes, so that it is the same at every node.
     private static string VersionOf(List<MemberInfo> members)
     {
@@ -199,16 +173,19 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
     }
 
     /// <summary>Consumes the remaining parameters, which select members.</summary>
-    private HttpError? Select(HttpParameters parameters, out MembersFilteredRequest filter, out List<MemberInfo> found)
+    private HttpError? Select(HttpRequest request, out MembersFilteredRequest filter, out List<MemberInfo> found)
     {
+        HttpParameters parameters = request.Parameters;
+        PayloadTags payloads = new(agent, request.Caller);
         found = [];
         HttpError? rejection = parameters.Take("tag", out Tags tags);
         ByteString status = parameters.Take("status");
         filter = new(tags, status, parameters.Take("name"));
-        rejection ??= parameters.Rest();
+        rejection ??= parameters.Rest() ?? payloads.CheckFilters(tags);
         string? error = rejection is not null
             ? null
             : MemberFilter.CheckStatus(status) ?? MemberFilter.Select(filter, agent, out found);
+        found = found.ConvertAll(payloads.HideIn);
         return error is null ? rejection : new HttpError(400, error);
     }
 
