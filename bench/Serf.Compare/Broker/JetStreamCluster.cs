@@ -49,6 +49,8 @@ internal sealed class JetStreamCluster : IDisposable
 
     public static string Version => Command.Run(_limit, _program!, "--version").Output.Trim();
 
+    public IReadOnlyList<ChildProcess> Servers => _servers;
+
     /// <summary>The server of a client. Clients are spread evenly.</summary>
     public static IPEndPoint EndpointOf(int client) => new(Node.IpOf(client % ServerCount), Node.RpcPort);
 

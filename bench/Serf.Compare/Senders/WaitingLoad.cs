@@ -26,8 +26,8 @@ internal sealed unsafe class WaitingLoad(string pipePath, Func<int, ISender> ope
     private uint _mark = StartsPipe.ItemMarkOf(0);
 
     /// <summary>Sends for some time, and waits until all jobs are answered and have started.</summary>
-    /// <returns>The jobs a second until then, and the median of the senders' waits.</returns>
-    public (double PerSecond, double Milliseconds) Run(Workload workload, TimeSpan time)
+    /// <returns>The jobs a second until then, the median of the senders' waits, and the number of jobs.</returns>
+    public (double PerSecond, double Milliseconds, int Count) Run(Workload workload, TimeSpan time)
     {
         _mark++;
         Tally starts = new(1, JobCountMax);
@@ -51,7 +51,7 @@ internal sealed unsafe class WaitingLoad(string pipePath, Func<int, ISender> ope
                 $"{workload.Name}: {starts.ArrivedCount} of {waits.Count} jobs started, and {repeatedCount} again.");
         }
 
-        return (waits.Count / taken.TotalSeconds, waits.Median);
+        return (waits.Count / taken.TotalSeconds, waits.Median, waits.Count);
     }
 
     public void Dispose()

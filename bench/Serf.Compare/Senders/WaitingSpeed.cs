@@ -5,6 +5,7 @@ using System.Net;
 using Serf.Compare.Agents;
 using Serf.Compare.Broker;
 using Serf.Compare.Measures;
+using Serf.Compare.Posix;
 using Serf.Compare.Queue;
 using Serf.Compare.Report;
 using Serf.Compare.Rpc;
@@ -26,7 +27,6 @@ internal sealed class WaitingSpeed : Measure
     private static readonly TimeSpan _warmUpTime = TimeSpan.FromSeconds(0.3);
     private static readonly Workload _warmUp = new("warm-up", Many, Parcel.Size, AwaitsResult: false);
 
-    // The large jobs are last, because a system may still be writing them when they have started.
     private static readonly Row[] _rows =
     [
         new(new("time to a job's result", 1, Parcel.Size, AwaitsResult: true), "ms"),
@@ -34,26 +34,31 @@ internal sealed class WaitingSpeed : Measure
         new(new($"jobs of {Many} waiting senders", Many, Parcel.Size, AwaitsResult: false)),
         new(new($"results for {Many} waiting senders", Many, Parcel.Size, AwaitsResult: true)),
         new(new($"jobs of 4 kB of {Many} waiting senders", Many, 4000, AwaitsResult: false)),
+        new(new("time to the result of a job of 50 kB", 1, 50_000, AwaitsResult: true), "ms"),
+        new(new($"jobs of 50 kB of {Many} waiting senders", Many, 50_000, AwaitsResult: false)),
     ];
+
+    // In the order of the values of MeasureRows.
+    private static readonly Line[] _lines = [.. _rows.SelectMany(row => new[] { row.Speed, row.Cost })];
 
     public override string Name => "broker-senders";
 
     public override bool NeedsNative => true;
 
     public override IReadOnlyList<Figure> Figures =>
-        [.. _rows.SelectMany(row => new[] { row.ToJetStream, row.ToRedis, row.Ours, row.JetStream, row.Redis })];
+        [.. _lines.SelectMany(line => new[] { line.ToJetStream, line.ToRedis, line.Ours, line.JetStream, line.Redis })];
 
     public override void Run(Binary binary, Round round)
     {
         double[] ours = MeasureAgents(binary);
-        foreach ((Row row, double value) in _rows.Zip(ours))
+        foreach ((Line line, double value) in _lines.Zip(ours))
         {
-            round.Add(row.Ours, value);
+            round.Add(line.Ours, value);
         }
 
         if (JetStreamCluster.IsInstalled)
         {
-            Compare(MeasureJetStream(round), row => row.JetStream, row => row.ToJetStream);
+            Compare(MeasureJetStream(round), line => line.JetStream, line => line.ToJetStream);
         }
         else
         {
@@ -62,19 +67,19 @@ internal sealed class WaitingSpeed : Measure
 
         if (RedisCluster.IsInstalled)
         {
-            Compare(MeasureRedis(round), row => row.Redis, row => row.ToRedis);
+            Compare(MeasureRedis(round), line => line.Redis, line => line.ToRedis);
         }
         else
         {
             round.Remark(RedisCluster.Missing);
         }
 
-        void Compare(double[] theirs, Func<Row, Figure> figure, Func<Row, Figure> ratio)
+        void Compare(double[] theirs, Func<Line, Figure> figure, Func<Line, Figure> ratio)
         {
-            for (int index = 0; index < _rows.Length; index++)
+            for (int index = 0; index < _lines.Length; index++)
             {
-                round.Add(figure(_rows[index]), theirs[index]);
-                round.Add(ratio(_rows[index]), ours[index] / theirs[index]);
+                round.Add(figure(_lines[index]), theirs[index]);
+                round.Add(ratio(_lines[index]), ours[index] / theirs[index]);
             }
         }
     }
@@ -90,7 +95,7 @@ internal sealed class WaitingSpeed : Measure
         using AgentCluster cluster = setup
             .Init(binary, NodeCount, number => number == 0 ? [$"-http-addr={http}"] : worker(number))
             .Settled();
-        return MeasureRows(pipe, _ => new HttpSender(http));
+        return MeasureRows(pipe, cluster.Processes, _ => new HttpSender(http));
     }
 
     private static double[] MeasureJetStream(Round round)
@@ -102,7 +107,8 @@ internal sealed class WaitingSpeed : Measure
 
         using JetStreamCluster cluster = new();
         using JetStreamJobs workers = new(cluster, WorkerCount);
-        return MeasureRows(JetStreamJobs.PipeOf(cluster), number => new JetStreamSender(cluster, number));
+        return MeasureRows(
+            JetStreamJobs.PipeOf(cluster), cluster.Servers, number => new JetStreamSender(cluster, number));
     }
 
     private static double[] MeasureRedis(Round round)
@@ -114,33 +120,44 @@ internal sealed class WaitingSpeed : Measure
 
         using RedisCluster cluster = new(NodeCount);
         using RedisWorkers workers = new(cluster, WorkerCount);
-        return MeasureRows(workers.PipePath, number => new RedisSender(cluster, number));
+        return MeasureRows(workers.PipePath, cluster.Servers, number => new RedisSender(cluster, number));
     }
 
-    private static double[] MeasureRows(string pipe, Func<int, ISender> open)
+    private static double[] MeasureRows(string pipe, IReadOnlyList<ChildProcess> servers, Func<int, ISender> open)
     {
         using WaitingLoad load = new(pipe, open);
+        ServerTime time = new(servers);
         _ = load.Run(_warmUp, _warmUpTime);
-        return Array.ConvertAll(_rows, row => row.Measure(load));
+        _ = time.TakeWhenCalm();
+        return [.. _rows.SelectMany(row => row.Measure(load, time))];
     }
 
-    /// <summary>The figures of a workload: its rate, or the median wait if the unit is a time.</summary>
+    /// <summary>What is measured of a workload.</summary>
     private sealed class Row(Workload workload, string unit = "1/s")
     {
-        public Figure Ours { get; } = BrokerFigures.Detail(workload.Name, unit);
+        /// <summary>Its rate, or the median wait if the unit is a time.</summary>
+        public Line Speed { get; } = new(workload.Name, unit);
+
+        public Line Cost { get; } = new($"{workload.Name}: CPU time of the servers for a job", "µs");
+
+        public double[] Measure(WaitingLoad load, ServerTime time)
+        {
+            (double perSecond, double milliseconds, int count) = load.Run(workload, _time);
+            return [Speed.Ours.IsMoreBetter ? perSecond : milliseconds, time.TakeWhenCalm() / count];
+        }
+    }
+
+    /// <summary>The figures of one measurement on all systems.</summary>
+    private sealed class Line(string name, string unit)
+    {
+        public Figure Ours { get; } = BrokerFigures.Detail(name, unit);
 
         public Figure JetStream => BrokerFigures.OfJetStream(Ours);
 
         public Figure Redis => BrokerFigures.OfRedis(Ours);
 
-        public Figure ToJetStream => BrokerFigures.Ratio($"{workload.Name} / JetStream's");
+        public Figure ToJetStream => BrokerFigures.Ratio($"{name} / JetStream's");
 
-        public Figure ToRedis => BrokerFigures.Ratio($"{workload.Name} / Valkey's or Redis's");
-
-        public double Measure(WaitingLoad load)
-        {
-            (double perSecond, double milliseconds) = load.Run(workload, _time);
-            return Ours.IsMoreBetter ? perSecond : milliseconds;
-        }
+        public Figure ToRedis => BrokerFigures.Ratio($"{name} / Valkey's or Redis's");
     }
 }
