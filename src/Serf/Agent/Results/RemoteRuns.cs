@@ -78,8 +78,9 @@ internal sealed class RemoteRuns(
     {
         Instant now = MonotonicClock.Now;
         _report = null;
-        bool hasEnough = request.Last > 0 && _runs.Count >= request.Last;
-        if (_events.IsAbandoned || hasEnough || _askedCount == _events.Found.Count)
+
+        // All are asked even if only the newest entries are wanted: the newest run may be a retry of the oldest event.
+        if (_events.IsAbandoned || _askedCount == _events.Found.Count)
         {
             Finish($"{member} is asked only about the last {EventCountMax}");
         }
