@@ -90,6 +90,13 @@ groups:
       summary: "Queue {{ $labels.queue }} has no room, and refuses jobs"
       description: >-
         Add workers, cancel jobs, or raise event_store_size on all nodes. 'serf queue' shows what takes the room.
+  - alert: SerfQueueFilesFull
+    expr: max by (job, name) (serf_alarm{kind="queue-files-full"})
+    for: 5m
+    annotations:
+      summary: "Queue {{ $labels.name }} has no room for payloads, and refuses large jobs"
+      description: >-
+        Add workers, cancel jobs, free the disk, or raise file_store_size. 'serf top' names the nodes.
   - alert: SerfQueueFailing
     expr: max by (job, queue) (serf_jobs_alarm{kind="queue-failing"})
     for: 5m

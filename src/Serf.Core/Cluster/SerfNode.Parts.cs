@@ -27,6 +27,11 @@ internal sealed partial class SerfNode : IPartObserver
         Kept.Exchange.OnMemberChanged(now);
         Kept.Copies.Wake(now);
         JobCopies.Wake(now);
+        if (kind == SerfEventKind.MemberJoin)
+        {
+            JobCopies.ForgetFailures();
+        }
+
         _events.Stored?.Return.OnMembersChanged(now);
         if (member.Name == Name)
         {

@@ -144,9 +144,7 @@ internal sealed class SerfAgent
         WatchInviter();
         AgentStats stats = new(options, _node, _effects, Handlers, LiveSettings, HasStore);
         _api = new ClientApi(options, _router, _tags, _leave, LiveSettings, ReloadRequests, stats, log, metrics);
-        AgentFaults faults = new(_router, LiveSettings, metrics);
-        _loop.Add(faults);
-        _router.Link.Results.FindFaults = faults.List;
+        new AgentFaults(_router, LiveSettings, metrics).Start();
         _router.Invites = InviteRegistry.Open(options, () => LiveSettings.Protection, keyring, _router, log);
         _effects.Intercept = keyring is null ? null : new InviteServer(_router.Invites, _mailbox).Intercept;
         MemberFile.Open(options.Config, _node, files, NewDiskRunner("members"));

@@ -39,6 +39,7 @@ public sealed class MonitoringPageTests : BlackboxTest
         - { series: 'serf_jobs_alarm{instance="bad",queue="mail",kind="queue-failed"}', values: _x10 1x20 }
         - { series: 'serf_jobs_alarm{instance="bad",queue="video",kind="queue-stalled"}', values: _x10 1x20 }
         - { series: 'serf_jobs_alarm{instance="bad",queue="reminders",kind="queue-full"}', values: _x10 1x20 }
+        - { series: 'serf_alarm{instance="bad",kind="queue-files-full",name="hooks"}', values: _x10 1x20 }
         - { series: 'serf_jobs_alarm{instance="bad",queue="thumbs",kind="queue-failing"}', values: _x10 1x20 }
         - { series: 'serf_jobs_alarm{instance="bad",queue="twice",kind="queue-shared"}', values: _x10 1x20 }
         - { series: 'serf_jobs_alarm{instance="bad",queue="idle",kind="queue-waiting"}', values: _x10 1x20 }
@@ -71,6 +72,7 @@ public sealed class MonitoringPageTests : BlackboxTest
         ("SerfQueueStuck", "queue: mail", "Queue mail has failed jobs, or does not move"),
         ("SerfQueueStuck", "queue: video", "Queue video has failed jobs, or does not move"),
         ("SerfQueueFull", "queue: reminders", "Queue reminders has no room, and refuses jobs"),
+        ("SerfQueueFilesFull", "name: hooks", "Queue hooks has no room for payloads, and refuses large jobs"),
         ("SerfQueueFailing", "queue: thumbs", "The jobs of queue thumbs keep failing, and none succeeds"),
         ("SerfQueueShared", "queue: twice", "Different commands share the jobs of queue twice on one node"),
         ("SerfQueueHasNoWorker", "queue: idle", "Queue idle has waiting jobs, and no worker takes them"),

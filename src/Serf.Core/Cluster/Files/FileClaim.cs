@@ -41,6 +41,12 @@ internal sealed class FileClaim(UserEvent userEvent, bool isReplaceable, Action<
     /// <summary>Another attempt would end the same way.</summary>
     public bool IsFinal { get; private set; }
 
+    /// <summary>A member that is down may have the payload, so the job waits for that, and holds no handler.</summary>
+    public bool IsPostponed { get; set; }
+
+    /// <summary>All members have said that they lack the payload, and none is down.</summary>
+    public bool IsLost { get; set; }
+
     public bool IsWaiting => Path is null && Error is null;
 
     public void Grant(List<GrantedFile> files, byte[]? payload = null)

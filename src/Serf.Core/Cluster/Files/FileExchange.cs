@@ -76,6 +76,22 @@ internal sealed class FileExchange : NodePart
     /// <summary>This node has had all of these files, so it may have their only copy.</summary>
     public bool MayHave(ByteString id) => _store?.Find(id) is { MayBeIntact: true, IsUnreadable: false };
 
+    /// <summary>The sender of a large job is not alive, and its payload may be only on members that are down.</summary>
+    /// <param name="sender">See <see cref="EventOrigin.Sender"/>.</param>
+    public bool MayBeOutOfReach(uint sender, Instant now)
+    {
+        for (int index = 0; index < _members.All.Count; index++)
+        {
+            ClusterMember member = _members.All[index];
+            if (member.Status == MemberStatus.Alive && EventOrigin.HashOf(member.Name.Span) == sender)
+            {
+                return false;
+            }
+        }
+
+        return IsAnyMemberDown(now);
+    }
+
     /// <inheritdoc cref="FileStore.Discard"/>
     public void Discard(ByteString id, Instant now) => _store?.Discard(id, now);
 
@@ -200,6 +216,8 @@ internal sealed class FileExchange : NodePart
 
     private static ulong EndOf(UserEvent userEvent) =>
         userEvent.Position == EventStore.NoPosition ? 0 : userEvent.Position + 1;
+
+    private bool IsAnyMemberDown(Instant now) => _members.Failed.Count > 0 || _absent.ExpectsAny(now);
 
     private bool SelectsOthers(UserEvent userEvent) => _members.FindOthers(member =>
         member.Status == MemberStatus.Alive && userEvent.Target?.Selects(member.Name, member.Tags) != false).Count > 0;
@@ -341,9 +359,15 @@ internal sealed class FileExchange : NodePart
     private void Fetched(FileFetch fetch, string? error, Instant now)
     {
         _fetches.Remove(fetch);
-        if (error is not null)
+        foreach (FileClaim claim in error is null ? [] : Waiting(fetch.Set))
         {
-            Waiting(fetch.Set).ForEach(claim => claim.Fail(error));
+            if (claim.Event.HasLargePayload)
+            {
+                claim.IsPostponed = MayBeOutOfReach(claim.Event.Origin.Sender, now);
+                claim.IsLost = fetch.DoAllLack && !IsAnyMemberDown(now);
+            }
+
+            claim.Fail(error!);
         }
 
         if (fetch.HasDiskError)

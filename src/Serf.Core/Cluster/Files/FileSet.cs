@@ -151,6 +151,12 @@ internal sealed class FileSet(ByteString id)
     /// <inheritdoc cref="SentCounts"/>
     public long SentSize { get; set; }
 
+    /// <summary>For a payload: a bit for each piece that a member has received from this node.</summary>
+    public uint DeliveredPieces { get; set; }
+
+    /// <summary>Each piece of this payload has reached a member.</summary>
+    public bool IsDelivered => Manifest is { } manifest && DeliveredPieces == (1U << manifest.PieceCount) - 1;
+
     public List<FileClaim> Claims { get; } = [];
 
     public bool IsUploading(Instant now) => now < UploadEnd || SenderCount > 0;

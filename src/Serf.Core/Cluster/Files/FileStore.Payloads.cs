@@ -11,11 +11,16 @@ internal sealed partial class FileStore
     // A job that has been sent is in the table long before this time is over.
     private static readonly TimeSpan _arrivalTime = TimeSpan.FromMinutes(1);
 
-    private long JobRoom => host.SizeMax / 2;
+    public long JobRoom => host.SizeMax / 2;
+
+    /// <summary>What the files of jobs take of the <see cref="JobRoom"/>.</summary>
+    public long JobSize => _sets.JobRoom;
 
     /// <summary>Writes and syncs a payload. It stays at least until <see cref="EndSending"/>.</summary>
+    /// <param name="room">The part of the <see cref="JobRoom"/> that jobs may take with this one.</param>
     /// <param name="onStored">Receives null or the refusal. Either way, <see cref="EndSending"/> must follow.</param>
-    public void StorePayload(byte[] payload, Action<FileSet, EventRejection?, Instant> onStored) => host.Run(() =>
+    public void StorePayload(
+        byte[] payload, long room, Action<FileSet, EventRejection?, Instant> onStored) => host.Run(() =>
     {
         FileManifest manifest = FileManifest.Read(PayloadFile.ManifestOf(payload, host.Hash))!;
         ByteString id = new(host.Hash(manifest.Bytes));
@@ -28,7 +33,7 @@ internal sealed partial class FileStore
             RecordPayload(set, now);
             Check(set, at =>
             {
-                if (Reserve(set, manifest, diskRoom, at) is { } error)
+                if ((LackOfShare(set, manifest, room) ?? Reserve(set, manifest, diskRoom, at)) is { } error)
                 {
                     onStored(set, new EventRejection(EventRejectionKind.Overload, error), at);
                 }
@@ -127,12 +132,20 @@ internal sealed partial class FileStore
             onStored(set, error is null ? null : new EventRejection(EventRejectionKind.Unwritten, error), at);
     }
 
+    /// <returns>Null, or why a payload that gets only a part of the room is refused.</returns>
+    private string? LackOfShare(FileSet set, FileManifest manifest, long room) =>
+        room < JobRoom && !set.IsComplete && JobSizeWith(set, manifest) > room
+            ? "delayed jobs fill their part of file_store_size. See 'serf queue', or raise that setting"
+            : null;
+
+    private long JobSizeWith(FileSet set, FileManifest manifest) =>
+        JobSize - (set.CountsForJobs ? set.Room : 0) + manifest.Size + FileSet.Overhead;
+
     /// <summary>Keeps jobs within their half of the store, before a payload is written.</summary>
     /// <returns>Null, or why a sender is refused.</returns>
     private string? MakeJobRoom(FileSet set, FileManifest manifest, Instant now)
     {
-        long othersRoom = _sets.JobRoom - (set.CountsForJobs ? set.Room : 0);
-        long excess = othersRoom + manifest.Size + FileSet.Overhead - JobRoom;
+        long excess = JobSizeWith(set, manifest) - JobRoom;
         if (!set.IsPayload || set.IsComplete || excess <= 0)
         {
             return null;

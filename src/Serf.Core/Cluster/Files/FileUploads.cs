@@ -15,6 +15,11 @@ internal sealed class FileUploads(FileStore? store)
     /// <inheritdoc cref="IFileHost.SizeMax"/>
     public long StoreSize => store?.SizeMax ?? 0;
 
+    /// <inheritdoc cref="FileStore.JobSize"/>
+    public long JobSize => store?.JobSize ?? 0;
+
+    public long JobRoom => store?.JobRoom ?? 0;
+
     /// <summary>Makes room for files, or finishes them if all pieces are there.</summary>
     /// <param name="manifestBytes">Empty to find out only whether the node takes files.</param>
     /// <param name="onCompleted">

@@ -119,7 +119,15 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
         set.SentCounts[number] += request.Start == 0 ? 1 : 0;
         set.SentSize += size;
         SentSize += size;
-        store!.Read(set, whole with { Offset = whole.Offset + request.Start, Size = size }, message, Finish);
+        store!.Read(set, whole with { Offset = whole.Offset + request.Start, Size = size }, message, isRead =>
+        {
+            if (isRead && size == rest && set.IsPayload && !call.IsClosed)
+            {
+                call.OnClosed += () => set.DeliveredPieces |= 1U << number;
+            }
+
+            Finish(isRead);
+        });
 
         void Finish(bool isRead)
         {

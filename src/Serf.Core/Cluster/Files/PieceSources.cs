@@ -50,9 +50,12 @@ internal sealed class PieceSources(
     /// <summary>A live member that is likely to have pieces, and has not answered; null for none.</summary>
     public ClusterMember? Silent => _selected.Find(static one => one.Delay != default && !one.Lacks)?.Member;
 
-    // Every live member has said that it cannot help. A client is not kept waiting for those that are down.
+    /// <summary>Its sender has had it before any member knew the job, and other jobs may wait behind it.</summary>
+    public bool IsPayload => userEvent.HasLargePayload;
+
+    // Every live member has said that it cannot help. Neither a client nor a queue waits for those that are down.
     private bool DoAllLack => _selected.TrueForAll(static one => one.Lacks)
-        && _others.TrueForAll(static one => one.Lacks) && (_awaited is not null || AreAllAlive);
+        && _others.TrueForAll(static one => one.Lacks) && (_awaited is not null || IsPayload || AreAllAlive);
 
     private bool AreAllAlive =>
         members.Failed.Count == 0 && _selected.Count + _others.Count > 0 && !absent.ExpectsAny(node.Swim.Now);

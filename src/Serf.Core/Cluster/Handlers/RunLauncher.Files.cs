@@ -116,12 +116,17 @@ internal abstract partial class RunLauncher<TScript>
 
         HandlerInvocation invocation = EndWait(script);
         ChangeCount++;
-        if (claim.Error is { } error)
+        if (claim.IsPostponed)
+        {
+            GiveBack(script, invocation);
+        }
+        else if (claim.Error is { } error)
         {
             observer.Report(
                 claim.IsFinal ? LogLevel.Info : LogLevel.Err,
                 $"agent: Script '{script.Command}' does not run for {Describe(invocation)}: {error}");
-            Complete(script, invocation, new RunOutcome(error) { IsFinal = claim.IsFinal && invocation.Lease is null });
+            RunOutcome outcome = new(error) { IsFinal = claim.IsFinal && invocation.Lease is null };
+            Complete(script, invocation, claim.IsLost ? outcome.AsFatal() : outcome);
         }
         else if (claim.Payload is { } payload)
         {

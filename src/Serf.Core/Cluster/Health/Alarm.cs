@@ -30,6 +30,7 @@ internal sealed record Alarm(string Kind, string Name, string Text, string Reaso
     public const string HandlerFailed = "handler-failed";
     public const string QueueStalled = "queue-stalled";
     public const string QueueFull = "queue-full";
+    public const string QueueFilesFull = "queue-files-full";
     public const string QueueFailed = "queue-failed";
     public const string QueueFailing = "queue-failing";
     public const string QueueWaiting = "queue-waiting";

@@ -59,6 +59,8 @@ internal sealed class FaultAlarms(List<MemberInfo> members, SortedDictionary<str
             Alarm.MemberStopping => With($"{nodes} {verb} stopping", Remedies.OfStoppingMember),
             Alarm.OnceOverdue =>
                 With($"Job {alarm.Name} is overdue", Remedies.OfOverdueJob(alarm.Name)) with { Nodes = [] },
+            Alarm.QueueFilesFull =>
+                With($"Queue {alarm.Name}: no room on {nodes}, so large jobs are refused", Remedies.OfFullFileStore),
             Alarm.ReloadFailed => With($"The configuration of {nodes} is not in effect", Remedies.OfReload),
             Alarm.PingsLost => With($"Over 10% of the pings from {nodes} are lost", Remedies.OfLostPings),
             Alarm.EventsLost => With($"Events were lost on {nodes}", Remedies.OfLostEvents),

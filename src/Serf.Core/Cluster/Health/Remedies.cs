@@ -22,7 +22,7 @@ internal static class Remedies
     public const string OfDisk = "Free space on that disk, or repair it. The agent then recovers by itself";
     public const string OfClock = "Set the clock there, for example with: timedatectl set-ntp true";
     public const string OfMissingVoters = "Start them. If most are gone for good: serf once -reset-voters";
-    public const string OfReload = "Mend the configuration. This says there what is wrong: serf reload";
+    public const string OfReload = "To see what is wrong, and to try again, run there: serf reload";
 
     public const string OfStoppingMember =
         "It waits for its running jobs or commands, and begins no others. To see there what runs: serf handlers";
@@ -41,6 +41,9 @@ internal static class Remedies
 
     public const string OfFullQueue =
         "Add workers, cancel jobs, or raise event_store_size on all nodes. To see all queues: serf queue";
+
+    public const string OfFullFileStore =
+        "Add workers, cancel jobs, free the disk, or raise file_store_size. To see all queues: serf queue";
 
     public const string Finish = "Finish: ";
     public const string Wait = "It ends when the catch-up has finished. To see what runs and who waits: serf kept";

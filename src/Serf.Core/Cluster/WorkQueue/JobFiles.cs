@@ -24,6 +24,9 @@ internal sealed class JobFiles
     /// <summary>Gets the ID of files whose <see cref="UseOf"/> may have changed.</summary>
     public Action<ByteString>? OnChanged { get; set; }
 
+    /// <summary>Whether a worker that takes this large job would not wait for its payload in vain.</summary>
+    public Func<Job, Instant, bool> IsWithinReach { get; set; } = static (_, _) => true;
+
     public bool Contains(ByteString files) => _counts.ContainsKey(files);
 
     public JobUse UseOf(ByteString files)

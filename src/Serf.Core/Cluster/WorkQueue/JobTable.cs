@@ -57,7 +57,23 @@ internal sealed partial class JobTable(long room)
     public long JobSize { get; private set; }
 
     /// <summary>What they count for when a sender adds another.</summary>
-    public long TakenRoom => JobSize + ((long)BackoffCount * Job.PauseOverhead);
+    public long TakenRoom
+    {
+        get
+        {
+            long size = JobSize;
+            for (int index = 0; BackoffCount > 0 && index < Queues.Count; index++)
+            {
+                // Senders can be faster than workers, and the whole backlog may pause for the same cause.
+                if (Queues[index].Delayed.Retries.Count is > 0 and int pausedCount)
+                {
+                    size += (long)(pausedCount + Queues[index].Open.Count) * Job.PauseOverhead;
+                }
+            }
+
+            return size;
+        }
+    }
 
     /// <summary>
     /// Up to this Lamport time, nobody knows whether an event in the store has had a handler. Such an event

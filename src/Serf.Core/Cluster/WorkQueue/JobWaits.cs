@@ -16,6 +16,7 @@ internal sealed class JobWaits
     // Until then, a worker with a job is merely busy.
     private static readonly TimeSpan _longJobTime = TimeSpan.FromSeconds(30);
 
+    private readonly QueuePeers _peers;
     private readonly UnsignedJobs _unsigned;
     private readonly Instant _now;
     private readonly List<Taker> _takers = [];
@@ -24,6 +25,7 @@ internal sealed class JobWaits
         JobQueue queue, List<WorkerSummary> workers, QueuePeers peers, UnsignedJobs unsigned, long wallTime,
         Instant now)
     {
+        _peers = peers;
         _unsigned = unsigned;
         _now = now;
         foreach (WorkerSummary worker in workers)
@@ -64,6 +66,11 @@ internal sealed class JobWaits
         string retry = isDelayed ? $"its retry in {TextOf(rest)}" : "";
         if (takers.Exists(static taker => taker.Delay == Delay.None))
         {
+            if (!isDelayed && job.HasLargePayload && _peers.Find(job.Sender) is not { IsAlive: true })
+            {
+                return "a copy of its payload, because its sender is down";
+            }
+
             return job.State.AwaitsRetry && !isDelayed ? "a free worker for its retry" : retry;
         }
 

@@ -28,6 +28,10 @@ internal sealed class LargeJobSender(
 
     private int _unwrittenSize;
 
+    public required FirstCopies FirstCopies { get; init; }
+
+    public PayloadRefusals Refusals { get; } = new(files);
+
     /// <summary>False if the event is too small to be of concern. That is much cheaper to find out.</summary>
     public static bool MayConcern(ReadOnlySpan<byte> wireName, byte[]? payload) =>
         wireName.Length + payload?.Length > Limits.UserEventSizeMax - OverheadMax;
@@ -68,9 +72,10 @@ internal sealed class LargeJobSender(
 
         _unwrittenSize += size;
         EventOrder rest = order with { Payload = null };
-        files!.StorePayload(order.Payload, (set, error, now) =>
+        files!.StorePayload(order.Payload, RoomFor(unsent), (set, error, now) =>
         {
             _unwrittenSize -= size;
+            Refusals.Record(unsent, size, error?.Text, now);
             SendStored(rest, unsent, set, RejectionAfterWrite(unsent, set, error), onCompleted, now);
         });
     }
@@ -97,6 +102,23 @@ internal sealed class LargeJobSender(
         ByteString name = EventTarget.NameIn(wireName);
         EventTarget target = name.Length == wireName.Length ? EventTarget.Of([], []) : EventTarget.In(wireName);
         return target.With(new EventFiles(id) { IsPayload = true }).AddTo(name);
+    }
+
+    private long RoomFor(UserEvent unsent)
+    {
+        // Delayed jobs may stay for months, so they leave room to those that are due.
+        if (unsent.IsDelayed)
+        {
+            return files!.JobRoom * 3 / 4;
+        }
+
+        // A queue whose jobs pause for a dead endpoint leaves room to the other queues.
+        if (table.Find(unsent.Name)?.Delayed.Size > table.JobSize / 2)
+        {
+            return files!.JobRoom * 7 / 8;
+        }
+
+        return files!.JobRoom;
     }
 
     private EventRejection? RejectionOf(in EventOrder order, UserEvent unsent)
@@ -144,13 +166,14 @@ internal sealed class LargeJobSender(
         EventOrder order, UserEvent unsent, FileSet set, EventRejection? rejection,
         Action<EventReceipt, EventRejection?> onCompleted, Instant now)
     {
+        ByteString wireName = unsent.HasLargePayload ? order.WireName : WithFile(order.WireName, set.Id);
         if (rejection is not null)
         {
             End(default, rejection);
             return;
         }
 
-        send(unsent.HasLargePayload ? order : order with { WireName = WithFile(order.WireName, set.Id) }, End, now);
+        send(order with { WireName = wireName }, End, now);
 
         void End(EventReceipt receipt, EventRejection? error)
         {
@@ -163,7 +186,14 @@ internal sealed class LargeJobSender(
                 receipt = receipt with { Warning = receipt.Warning ?? warning };
             }
 
-            onCompleted(receipt, error);
+            if (error is not null)
+            {
+                onCompleted(receipt, error);
+                return;
+            }
+
+            UserEvent job = new(0, wireName, null, coalesce: false);
+            FirstCopies.Await(job, receipt, set, () => onCompleted(receipt, null), node.Swim.Now);
         }
     }
 }

@@ -23,6 +23,13 @@ internal sealed class AgentFaults(EventRouter router, LiveSettings settings, Age
 
     public Instant NextDeadline { get; private set; } = MonotonicClock.Now + LossTrends.PingWindow;
 
+    /// <summary>Main thread, before the loop starts.</summary>
+    public void Start()
+    {
+        router.Loop.Add(this);
+        router.Link.Results.FindFaults = Find;
+    }
+
     public void Advance(Instant now)
     {
         ulong lostCount = router.Node.LostEventCount + router.Node.LostJobCount + (ulong)router.Handlers.DroppedCount;
@@ -36,7 +43,7 @@ internal sealed class AgentFaults(EventRouter router, LiveSettings settings, Age
     }
 
     /// <returns>The most important first.</returns>
-    public List<NodeFault> List()
+    private List<NodeFault> Find()
     {
         Instant now = MonotonicClock.Now;
         List<NodeFault> faults = [];

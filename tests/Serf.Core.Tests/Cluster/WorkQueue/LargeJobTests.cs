@@ -149,14 +149,83 @@ public sealed class LargeJobTests
         _mail.Run(1);
         _mail.Send(new EventOrder(Target(0).With(new EventFiles(release.Id)).AddTo(ByteString.FromText("app")), null));
 
-        List<SentJob> jobs = [.. Enumerable.Range(0, 4).Select(_ => _mail.TrySend(Order(300_000, delay: 200)))];
+        _mail.Worker.Agent!.Kill(isPowerLost: false);
+        List<SentJob> jobs = [.. Enumerable.Range(0, 4).Select(_ => _mail.TrySend(Order(300_000)))];
 
         Assert.Equal([true, true, true, false], jobs.Select(static job => job.Rejection is null));
         Assert.StartsWith("no room in work queue 'mail': jobs fill half of file_store_size", jobs[3].Rejection!.Text);
+        _mail.Cluster.Start(_mail.Worker);
         _mail.Run(300);
         Assert.Equal([1, 1, 1, 0], jobs.Select(RunCountOf));
         _mail.Send(jobs[3].Order);
         Assert.True(_mail.Sender.Files.HasWhole(release));
+    }
+
+    [Fact]
+    public void Delayed_jobs_leave_room_and_their_refusal_stands_until_it_is_freed()
+    {
+        _mail.Sender.FileStoreSize = 2_000_000;
+        _mail.Form();
+
+        List<SentJob> jobs = [.. Enumerable.Range(0, 8).Select(_ => _mail.TrySend(Order(100_000, delay: 200)))];
+        _mail.Send(Order(100_000));
+        _mail.Run(100);
+
+        Assert.Equal(750_000 / (100_000 + FileSet.Overhead), jobs.Count(static job => job.Rejection is null));
+        Assert.Equal("mail", Assert.Single(_mail.Sender.Agent!.Host.Serf.PayloadRefusals.List(_mail.Now)).Key);
+        _mail.Run(200);
+        Assert.Empty(_mail.Sender.Agent!.Host.Serf.PayloadRefusals.List(_mail.Now));
+    }
+
+    [Fact]
+    public void Each_confirmed_job_outlives_a_sender_that_dies_at_once()
+    {
+        _mail.Form();
+        List<EventOrder> orders = [.. Enumerable.Range(0, 40).Select(_ => Order(50_000, delay: 60))];
+        int confirmedCount = 0;
+
+        _mail.Sender.Agent!.Enter(node => orders.ForEach(
+            order => node.Send(order, (_, rejection) => confirmedCount += rejection is null ? 1 : 0, _mail.Now)));
+        _mail.Cluster.RunUntil(() => confirmedCount < orders.Count ? "not all are confirmed" : null, seconds: 10, step: 0.001);
+        _mail.Sender.Agent!.Kill(isPowerLost: true);
+        _mail.Run(200);
+
+        Assert.Equal(orders.Count, _mail.Runs.Count);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_payload_that_is_out_of_reach_holds_no_worker_and_uses_no_attempt(bool doesSenderReturn)
+    {
+        _mail.Third.FileStoreSize = 1000;
+        _mail.Form();
+        _mail.Worker.Agent!.Kill(isPowerLost: false);
+        List<SentJob> large = [.. Enumerable.Range(0, 5).Select(_ => _mail.Send(Order(50_000)))];
+        _mail.Run(20);
+        _mail.Sender.Agent!.Kill(isPowerLost: false);
+        _mail.Cluster.Start(_mail.Worker);
+        _mail.Run(90);
+
+        SentJob small = _mail.Send(Order(5), _mail.Third);
+        _mail.Run(2);
+        Assert.Equal(1, RunCountOf(small));
+        _mail.Run(900);
+        Assert.Equal((5, 0), (SummaryOn(_mail.Third).WaitingCount, SummaryOn(_mail.Third).FailedCount));
+        Assert.Contains("its sender is down", SummaryOn(_mail.Third).WaitsFor, StringComparison.Ordinal);
+
+        if (doesSenderReturn)
+        {
+            _mail.Cluster.Start(_mail.Sender);
+        }
+        else
+        {
+            _mail.Third.Agent!.Enter(node => node.BeginForceLeave(
+                ByteString.FromText($"{_mail.Sender.Name}").Span, prune: true, static (_, _, _) => { }, _mail.Now));
+        }
+
+        _mail.Run(60);
+        Assert.Equal(doesSenderReturn ? (5, 0) : (0, 5), (large.Sum(RunCountOf), SummaryOn(_mail.Third).FailedCount));
     }
 
     private EventOrder Order(int size, double delay = 0)

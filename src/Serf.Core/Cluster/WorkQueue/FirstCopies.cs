@@ -1,0 +1,110 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Files;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// Holds back the answer for a large job until its payload has left this node, so that senders cannot outrun the
+/// holders (<c>docs/protocol/queue.md#large-jobs</c>).
+/// </summary>
+/// <param name="hasOtherHolder">Whether a member would fetch the payload of a job.</param>
+internal sealed class FirstCopies(
+    NodeContext node, JobTable table, PieceServer server, Predicate<UserEvent> hasOtherHolder)
+    : NodePart(node)
+{
+    private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(2);
+
+    // Holders that fetch nothing for this long are down, or have no room. The job is on this node's disk all the same.
+    private static readonly TimeSpan _stallTime = TimeSpan.FromSeconds(2);
+
+    // Below the timeouts of clients.
+    private static readonly TimeSpan _waitMax = TimeSpan.FromSeconds(8);
+
+    private readonly List<Wait> _waits = [];
+    private long _sentSize;
+    private Instant _progressAt;
+
+    // No answer waits until a member fetches something again.
+    private bool _isStalled;
+
+    public void Await(UserEvent job, EventReceipt receipt, FileSet payload, Action answer, Instant now)
+    {
+        RecordProgress(now);
+        if (!MustWait(job, receipt))
+        {
+            answer();
+            return;
+        }
+
+        if (_waits.Count == 0)
+        {
+            _progressAt = now;
+            DueAt = now + _interval;
+        }
+
+        _waits.Add(new Wait(receipt.Id, payload, answer, now + _waitMax));
+    }
+
+    public override void Advance(Instant now)
+    {
+        RecordProgress(now);
+        _isStalled = now >= _progressAt + _stallTime;
+        foreach (Wait wait in _waits.FindAll(one => IsOver(one, now)))
+        {
+            Node.Later(_ => End(wait));
+        }
+
+        DueAt = _waits.Count == 0 ? Instant.Never : now + _interval;
+    }
+
+    private bool MustWait(UserEvent job, EventReceipt receipt)
+    {
+        // A repeat must not confirm more than the first request does.
+        if (receipt.IsRepeat)
+        {
+            return _waits.Exists(wait => wait.Job == receipt.Id);
+        }
+
+        return !_isStalled && hasOtherHolder(job);
+    }
+
+    private void End(Wait wait)
+    {
+        if (_waits.Remove(wait))
+        {
+            wait.Answer();
+        }
+    }
+
+    private void RecordProgress(Instant now)
+    {
+        if (server.SentSize != _sentSize)
+        {
+            (_sentSize, _progressAt, _isStalled) = (server.SentSize, now, false);
+        }
+    }
+
+    private bool IsOver(Wait wait, Instant now)
+    {
+        // A node that stops hands its files over anyway, and its clients need their answers before it ends.
+        if (_isStalled || now >= wait.EndsAt || Node.IsStopping)
+        {
+            return true;
+        }
+
+        return wait.Payload.IsDelivered || table.Completions.Contains(wait.Job);
+    }
+
+    private sealed class Wait(EventId job, FileSet payload, Action answer, Instant endsAt)
+    {
+        public EventId Job => job;
+
+        public FileSet Payload => payload;
+
+        public Action Answer => answer;
+
+        public Instant EndsAt => endsAt;
+    }
+}
