@@ -94,6 +94,9 @@ public sealed class FilterTests : CommandCluster
         AssertEnds(1, "(?s)two: no handler.*1 of 2", one.Cli("history", $"-id={id}", "-follow"));
         AssertEnds(1, "(?s)two: no handler.*1 of 2", two.Cli("event", $"-retry={id}"));
         Assert.Equal(424, port.Get($"/v1/events/{id}?wait=30s").Status);
+
+        // A batch names its nodes too, but the user has not.
+        AssertEnds(0, "1 of 1", one.Cli("event", "-batch=1", "mark"));
     }
 
     [Fact]

@@ -148,6 +148,9 @@ internal sealed record EventReport(
     /// </summary>
     public EventTarget? Target { get; init; }
 
+    /// <summary>A planner has chosen the nodes of <see cref="Target"/>. Other nodes do not receive it.</summary>
+    public bool IsOfRollout { get; init; }
+
     /// <summary>The name of the event; empty if the node does not know it. Other nodes do not receive it.</summary>
     public ByteString Name { get; init; }
 

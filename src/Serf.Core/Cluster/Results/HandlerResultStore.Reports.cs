@@ -92,6 +92,7 @@ internal sealed partial class HandlerResultStore
             // The newer event may have been replaced in turn. The report names the one whose runs it has.
             ReplacedBy = newer.ReplacedBy ?? newerId,
             Target = own.Target,
+            IsOfRollout = own.IsOfRollout,
             HasFiles = own.HasFiles || newer.HasFiles,
             HasRunJob = own.HasRunJob,
             Results =
@@ -135,6 +136,7 @@ internal sealed partial class HandlerResultStore
             KeepsEvents = IsDurable,
             Name = entry.Event.Name,
             Target = entry.Event.Target,
+            IsOfRollout = entry.Event.Rollout != default || entry.Event.Keep is not null,
             Signer = entry.Event.Admission?.Signer?.Name ?? "",
             Holder = report.Outcome == NodeOutcome.Unfinished ? handlers.HolderOf(entry.Event.Id) : null,
         };

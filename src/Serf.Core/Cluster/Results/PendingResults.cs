@@ -57,6 +57,9 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     /// <summary>The nodes that the event is for; null for all, and if this node does not know.</summary>
     public EventTarget? Target { get; set; }
 
+    /// <inheritdoc cref="EventReport.IsOfRollout"/>
+    public bool IsOfRollout { get; set; }
+
     /// <inheritdoc cref="EventReport.Name"/>
     public ByteString Name { get; set; }
 
@@ -192,9 +195,7 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     /// <summary>Passes a report on to the client.</summary>
     public void Tell(ByteString name, EventReport report)
     {
-        // The names in the steps of a rollout are the planner's choice, not the user's.
-        if (report.State == RunState.NoHandler && Target is { Keep: null } target && target.Rollout == default
-            && target.Names(name))
+        if (report.State == RunState.NoHandler && !IsOfRollout && Target?.Names(name) == true)
         {
             report = report with { IsNamed = true };
         }

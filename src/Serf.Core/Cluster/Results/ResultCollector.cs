@@ -453,6 +453,7 @@ internal sealed class ResultCollector(
             pending.SendAt = now;
             pending.Name = report.Name;
             pending.Target = report.Target;
+            pending.IsOfRollout = report.IsOfRollout;
             pending.Command = report.Command;
             pending.StartsUntil = report.StartsUntil;
 
