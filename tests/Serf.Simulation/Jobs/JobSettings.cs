@@ -82,7 +82,7 @@ internal sealed class JobSettings
         machine.Retries = new HandlerRetryPolicy(random.Below(3), KeepsOrder: random.Below(2) == 0, TimeSpan.Zero);
 
         // A sender without options has the default store, unless it has turned that off.
-        machine.HasDefaultStore = kind == 8;
+        machine.HasDefaultStore = kind == 8 || options.HasDefaultStores;
         machine.Store = kind == 8 && machine.Slot % 2 == 0 ? null : machine.Store;
         if (kind == 8 || (kind == 0 && machine.Slot > 0 && !isReplacement))
         {

@@ -342,7 +342,7 @@ internal sealed class JobWorld
     {
         bool isLoner = machine.LifeCount == 0 && machine.Slot >= Options.FounderCount
             && machine.Slot < Options.OriginalCount && _random.Below(2) == 0;
-        SimAgent agent = Start(machine, isLoner, mayWorkAlone: isLoner && _random.Below(3) > 0);
+        SimAgent agent = Start(machine, isLoner, mayWorkAlone: isLoner && _random.Below(3) > 0 && !Options.HasDefaultStores);
         if (isLoner)
         {
             Send(agent, 1 + _random.Below(8));

@@ -26,6 +26,9 @@ internal sealed record JobWorldOptions
     /// <summary>By slot, for a <see cref="JobScript"/>; null to draw them.</summary>
     public JobRole[]? Roles { get; init; }
 
+    /// <summary>No agent has a setting for its store. None works alone, since that would count as a trial.</summary>
+    public bool HasDefaultStores { get; init; }
+
     /// <summary>No node has a handler when the first jobs are sent.</summary>
     public bool HasLateWorkers { get; init; }
 
@@ -137,6 +140,7 @@ internal sealed record JobWorldOptions
                 ClockJumps = random.Swarm(0.05, 0.5),
 
                 // By the seed, so that the other settings of a world stay what they have been.
+                HasDefaultStores = seed % 5 == 2,
                 BackoffSeconds = seed % 3 == 0 ? 1 + (int)(seed / 3 % 40) : 0,
                 Moves = seed % 5 < 2 ? 0.5 : 0,
 
@@ -156,5 +160,5 @@ internal sealed record JobWorldOptions
         + $"delayed-items={Delays:F2} clock-jumps={ClockJumps:F2} backoff={BackoffSeconds}s large={LargeJobInterval} moves={Moves:F1} "
         + $"delay={world.Delay:F3} cuts={world.OneWayCuts:F3} partitions={world.Partitions:F3} "
         + $"pauses={world.Pauses:F3} crashes={world.Crashes:F3} leaves={world.Leaves:F3} "
-        + $"snapshots={world.HasSnapshots} ignore-old={world.IgnoresOld} sends-fail={world.SendsFail}");
+        + $"snapshots={world.HasSnapshots} ignore-old={world.IgnoresOld} sends-fail={world.SendsFail} default-stores={HasDefaultStores}");
 }

@@ -70,8 +70,8 @@ internal sealed class StoreHeader
     public bool IsDisplaced { get; set; }
 
     /// <summary>
-    /// A hash of the join addresses of each agent that has put events into this default store; 0 if they differed, or
-    /// there were none.
+    /// A hash of the join addresses with which this default store last met its cluster. Before that, of those of each
+    /// agent that has put events into it. 0 if they differed, or there were none.
     /// </summary>
     public ulong Joining { get; set; }
 

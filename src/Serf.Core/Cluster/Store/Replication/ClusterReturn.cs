@@ -125,6 +125,11 @@ internal sealed class ClusterReturn(
             writer.Arrive(eventState.TimeMin);
         }
 
+        if (JoinHash != _joining)
+        {
+            writer.Run(opened => opened.SetJoining(JoinHash));
+        }
+
         // The peer has not believed this node's digest. Members whose clocks are behind send events that it refuses.
         bool isAhead = peer.EventTime < eventState.TimeMin;
         if (!sharesLineage && (digest is not null || isAhead))
@@ -188,10 +193,16 @@ internal sealed class ClusterReturn(
             return true;
         }
 
+        // Nobody has sent the node elsewhere. Its cluster may have been replaced meanwhile, member by member.
+        if (WasJoining)
+        {
+            return true;
+        }
+
         // Events from a time alone are meant for the cluster only if the node was looking for it then.
         if (!writer.HasPast)
         {
-            return WasJoining;
+            return false;
         }
 
         // Of two nodes that are both in doubt, the one that joins gives way.
@@ -206,8 +217,8 @@ internal sealed class ClusterReturn(
             return true;
         }
 
-        // A peer that has met nobody is a new member, if this node looks for its cluster where it was before.
-        if (digest is { Lineages.Count: 0 } && (_isRejoining || WasJoining))
+        // A peer that has met nobody is a new member, if this node still looks for its cluster.
+        if (digest is { Lineages.Count: 0 } && _isRejoining)
         {
             return true;
         }
@@ -246,7 +257,6 @@ internal sealed class ClusterReturn(
         eventState.TimeMin = Math.Max(eventState.TimeMin, _startTime);
         _peers = [];
         writer.LeaveCluster(_startPosition, _startTime);
-        writer.Run(opened => opened.SetJoining(JoinHash));
         unsent.SkipEarlierAgents(_startPosition);
     }
 
