@@ -37,6 +37,32 @@ public sealed class DefaultStoreTests : BlackboxTest
     }
 
     [Fact]
+    public void Another_word_for_off_is_refused()
+    {
+        CliResult result = CliResult.Of(Binaries.Ours, new Dictionary<string, string>(), ["agent", "-check", "-event-store=false"]);
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("Write off for no store, or ./false", result.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_replay_after_a_restart_repeats_nothing_and_says_so()
+    {
+        Agent sender = Start("a");
+        sender.Run("event", "-coalesce=false", "item", "1");
+        string[] flags = ["-join=" + sender.Gossip, "-replay", "-event-handler=user=" + Recorder("runs")];
+        Agent worker = Start("b", flags);
+        AwaitRecorded("runs", 1);
+        Stop(worker);
+
+        Restart(worker, flags).Process.WaitForOutput("To run the others again at each start, pass -event-store=off");
+        sender.Run("event", "-coalesce=false", "item", "2");
+
+        AwaitRecorded("runs", 2);
+        Assert.Equal(["1", "2"], PayloadsOf("item"));
+    }
+
+    [Fact]
     public void A_returning_node_runs_each_missed_item_and_one_of_the_missed_restarts()
     {
         Agent sender = Start("a");

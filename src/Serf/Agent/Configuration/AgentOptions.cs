@@ -15,6 +15,7 @@ using Serf.Cluster.Signing;
 using Serf.Hosts;
 using Serf.Linux.Interop;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 using Serf.Swim;
 using Serf.Wire.Crypto;
 using Serf.Wire.Messages;
@@ -303,6 +304,7 @@ internal sealed record AgentOptions
         List<AgentWarning> warnings = [.. notes, .. Repair(config)];
         AgentSecrets.Fill(config, machine, warnings);
         FindStore(config, machine, warnings);
+        CheckStoreWord(config);
 
         // Secret files and variables with names of their own have added more.
         MisplacedTokens.Refuse(config);
@@ -353,6 +355,20 @@ internal sealed record AgentOptions
         else if (machine.DefaultStores() is { Length: > 0 } parent)
         {
             config.DefaultStore = $"{parent}/{DefaultStore.NameOf(config.Get(Settings.NodeName))}";
+        }
+    }
+
+    // Whoever writes one of these wants no store, and would get one in the working directory.
+    private static void CheckStoreWord(AgentConfig config)
+    {
+        string word = config.ConfiguredStore.Trim();
+        if (word.ToUpperInvariant() is "OFF" or "FALSE" or "NO" or "NONE")
+        {
+            throw new SerfException(
+                $"Invalid event_store {GoText.Quote(config.ConfiguredStore)}{config.PlaceOf(Settings.EventStore)}")
+            {
+                Hint = $"Write off for no store, or ./{word} for a directory",
+            };
         }
     }
 

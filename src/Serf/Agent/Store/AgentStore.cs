@@ -111,6 +111,16 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
                 log.Write(LogLevel.Info, $"agent: Storing events in {path}");
             }
 
+            // Without a snapshot, HashiCorp Serf replays the same events at each start, and a node may rely on that.
+            if (isDefault && store.HasPast && options.Get(Settings.ReplayOnJoin)
+                && options.Get(Settings.SnapshotPath).Length == 0)
+            {
+                log.Write(
+                    LogLevel.Warn,
+                    "agent: Replaying only the events that this node has not handled. "
+                    + "To run the others again at each start, pass -event-store=off");
+            }
+
             return new AgentStore(directory, path, store, log);
         }
         catch (SerfException exception)
