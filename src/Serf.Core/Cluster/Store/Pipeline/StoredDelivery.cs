@@ -120,6 +120,9 @@ internal sealed class StoredDelivery
         // A default store does not hold events until it has caught up, so their times may be too old for other members.
         bool keepsTimes = digest is not null && CatchUp.SharesPastWith(digest) && !_node.HasDefaultStore;
         Unsent.Begin(before, clusterTime, keepsTimes, now);
+
+        // Gossip may have brought the members before this exchange, when they could not be recorded yet.
+        Return.OnMembersChanged(now);
     }
 
     /// <summary>Accepts an event from another node.</summary>
