@@ -63,6 +63,9 @@ internal sealed class FileDisk(SimRandom random)
         files.Contents.Append((Name: FileStore.ManifestName, Bytes: files.Manifest.Bytes)).All(file =>
             Find(files.Id, file.Name) is { } found && found.Bytes.AsSpan().SequenceEqual(file.Bytes) && (found.IsSynced || !mustBeSynced));
 
+    public bool HasPayload(byte[] payload) =>
+        Find(PayloadFile.FilesOf(payload, SentFiles.Hash).Id, PayloadFile.DiskName)?.Bytes.AsSpan().SequenceEqual(payload) == true;
+
     public int Read(ByteString id, string name, long offset, Span<byte> destination)
     {
         byte[] bytes = name == UnreadableName ? [] : Find(id, name)?.Bytes ?? [];

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
+using Serf.Simulation.Agents;
 using Serf.Simulation.Nodes;
 using Serf.Simulation.Reports;
 
@@ -18,6 +19,9 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
 {
     // A mark that comes during a claim may come after its node has answered.
     private static readonly TimeSpan _claimTime = TimeSpan.FromSeconds(1);
+
+    /// <summary>Their disks show which payloads are left.</summary>
+    public List<Machine> Machines { get; init; } = [];
 
     private JobLinks Links => record.Links;
 
@@ -164,7 +168,7 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
                 continue;
             }
 
-            if ((isFailed ? ExcuseForGivingUp(job) : ExcuseForLoss(job)) is not { } excuse)
+            if ((ExcuseForPayload(job) ?? (isFailed ? ExcuseForGivingUp(job) : ExcuseForLoss(job))) is not { } excuse)
             {
                 return isFailed
                     ? $"{job} is given up after {job.Grants.Count} turns"
@@ -182,7 +186,7 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
     }
 
     /// <summary>There is no excuse if the job never runs.</summary>
-    public bool MustSurvive(SimJob job) => ExcuseForLoss(job) is null;
+    public bool MustSurvive(SimJob job) => ExcuseForLoss(job) is null && ExcuseForPayload(job) is null;
 
     private static Excuse? RiftToSender(JobTurn turn) => turn.Rifts[turn.Job.Sender.Slot];
 
@@ -193,6 +197,9 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
 
     private bool MustKnowEnd(JobLife agent, SimJob job) => job.Ends.Exists(end =>
         end.News.Agent == agent ? end.News.At + _claimTime <= world.Now : record.Disks.MustHave(agent.Slot, end.News));
+
+    private Excuse? ExcuseForPayload(SimJob job) =>
+        !isGentle && job.IsStrandedOn(Machines) ? JobExcuses.UnrunWithItsPayload : null;
 
     // A worker can also die, or seem to, after it has won the job and before its handler has it.
     private Excuse? ExcuseForGivingUp(SimJob job)

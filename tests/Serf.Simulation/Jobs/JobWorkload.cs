@@ -29,7 +29,7 @@ internal sealed class JobWorkload : Workload
         : base(cluster)
     {
         Record = new JobRecorder(cluster.World);
-        Checker = new JobChecker(cluster.World, Record, isGentle);
+        Checker = new JobChecker(cluster.World, Record, isGentle) { Machines = cluster.Machines };
         DelayChecker = new DelayChecker(cluster, Record, Checker);
     }
 

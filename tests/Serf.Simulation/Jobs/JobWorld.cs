@@ -262,6 +262,7 @@ internal sealed class JobWorld
             if (operatorAt < _world.Now)
             {
                 CorrectClocks();
+                CancelStranded();
             }
 
             if (Unfinished() is { } work)
@@ -297,6 +298,23 @@ internal sealed class JobWorld
         if (!hasRightWorker || !_jobs.DelayChecker.Clocks.HasRightMajority)
         {
             Array.ForEach(_machines, ClockFaults.Correct);
+        }
+    }
+
+    // Such a job waits for a machine that never returns.
+    private void CancelStranded()
+    {
+        if (Draw() is not { } agent)
+        {
+            return;
+        }
+
+        foreach (JobInfo waiting in agent.Host.Serf.Jobs.List(ByteString.FromText(SimJob.Name), JobPhase.Waiting, int.MaxValue))
+        {
+            if (Record.Find(waiting.Event).IsStrandedOn(_cluster.Machines))
+            {
+                agent.Enter(node => node.Jobs.Cancel(waiting.Id, _world.Now));
+            }
         }
     }
 

@@ -143,9 +143,7 @@ internal sealed record JobWorldOptions
                 HasDefaultStores = seed % 5 == 2,
                 BackoffSeconds = seed % 3 == 0 ? 1 + (int)(seed / 3 % 40) : 0,
                 Moves = seed % 5 < 2 ? 0.5 : 0,
-
-                // A kill may take the only copy of a payload, which FileWorld judges for the files of all events.
-                LargeJobInterval = isGentle && backlog < 1000 && seed % 4 != 0 ? 2 + (int)(seed / 4 % 9) : 0,
+                LargeJobInterval = backlog < 1000 && seed % 4 != 0 ? 2 + (int)(seed / 4 % 9) : 0,
             },
             SendsFail = random.Below(2) == 0,
         };
