@@ -167,6 +167,13 @@ internal sealed class LargeJobSender(
         Action<EventReceipt, EventRejection?> onCompleted, Instant now)
     {
         ByteString wireName = unsent.HasLargePayload ? order.WireName : WithFile(order.WireName, set.Id);
+
+        // The node has handed its files over during the write, and no member would fetch this one.
+        if (!node.IsAlive)
+        {
+            rejection ??= new(EventRejectionKind.Overload, "the agent is leaving, and takes no large job");
+        }
+
         if (rejection is not null)
         {
             End(default, rejection);
