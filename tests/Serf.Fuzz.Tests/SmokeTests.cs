@@ -1,5 +1,4 @@
 using System;
-using System.Linq;
 using Serf.Fuzz.Engine;
 using Xunit;
 

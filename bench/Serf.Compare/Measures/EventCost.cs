@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using System.IO;
-using System.Linq;
 using Serf.Compare.Agents;
 using Serf.Compare.Report;
 using Serf.Compare.Rpc;

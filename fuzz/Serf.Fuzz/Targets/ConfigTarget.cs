@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
 using System.Text;
 using Serf.Agent.Configuration;
 using Serf.Agent.Json;

@@ -1,4 +1,3 @@
-using System.Linq;
 using Serf.Simulation;
 using Serf.Simulation.Jobs;
 using Serf.Simulation.Reports;

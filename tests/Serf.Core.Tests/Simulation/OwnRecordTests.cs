@@ -1,5 +1,4 @@
 using System;
-using System.Linq;
 using Serf.Primitives;
 using Serf.Simulation;
 using Serf.Simulation.Agents;

@@ -1,4 +1,3 @@
-using System.Linq;
 using Serf.Simulation.Agents;
 
 namespace Serf.Simulation.Faults;

@@ -1,5 +1,4 @@
 using System;
-using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;

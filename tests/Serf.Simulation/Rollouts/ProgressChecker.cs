@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
 using Serf.Simulation.Reports;
 
 namespace Serf.Simulation.Stores;

@@ -1,4 +1,3 @@
-using System.Linq;
 using Serf.Agent.Configuration;
 
 namespace Serf.Tests.Agent;

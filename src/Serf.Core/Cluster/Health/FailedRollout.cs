@@ -1,5 +1,4 @@
 using System.Collections.Generic;
-using System.Linq;
 using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
 using Serf.Primitives;

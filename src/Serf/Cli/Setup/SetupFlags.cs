@@ -1,5 +1,4 @@
 using System.Collections.Generic;
-using System.Linq;
 using Serf.Agent.Configuration;
 using Serf.Agent.Handlers;
 using Serf.Cli.Formatting;

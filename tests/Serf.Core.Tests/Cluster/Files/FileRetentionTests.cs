@@ -1,4 +1,3 @@
-using System.Linq;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;
 using Xunit;

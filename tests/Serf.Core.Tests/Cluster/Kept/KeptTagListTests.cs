@@ -1,5 +1,4 @@
 using System.Collections.Generic;
-using System.Linq;
 using Serf.Cluster.Kept;
 using Serf.Primitives;
 using Serf.Wire.Messages;

@@ -1,5 +1,4 @@
 using System;
-using System.Linq;
 using Serf.Primitives;
 using Serf.Swim;
 using Serf.Wire.Codec;

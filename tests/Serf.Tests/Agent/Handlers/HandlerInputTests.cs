@@ -1,5 +1,4 @@
 using System.Collections.Generic;
-using System.Linq;
 using System.Text;
 using Serf.Agent.Handlers;
 using Serf.Cluster;

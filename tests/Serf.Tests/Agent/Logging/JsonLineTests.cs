@@ -1,6 +1,5 @@
 using System;
 using System.IO;
-using System.Linq;
 using System.Text.Json;
 using Serf.Agent.Logging;
 using Serf.Primitives.Diagnostics;

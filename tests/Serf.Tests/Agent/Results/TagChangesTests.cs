@@ -1,5 +1,4 @@
 using System.Collections.Generic;
-using System.Linq;
 using Serf.Agent.Results;
 using Serf.Cluster;
 using Serf.Cluster.History;

@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
-using System.Linq;
 using Serf.Agent.State;
 using Serf.Linux.Interop;
 using Serf.Primitives;

@@ -1,5 +1,4 @@
 using System;
-using System.Linq;
 using Serf.Agent.Configuration;
 using Serf.Cli.Commands;
 using Serf.Cli.Completion;

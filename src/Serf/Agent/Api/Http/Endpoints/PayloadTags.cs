@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Primitives.Text;
 using Serf.Rpc.Server;
 using Serf.Wire.Messages;
 

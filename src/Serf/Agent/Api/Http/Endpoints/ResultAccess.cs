@@ -1,4 +1,3 @@
-using System.Linq;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Cluster.WorkQueue;
