@@ -62,7 +62,13 @@ internal sealed class HistoryFilter(long since, ByteString name = default, ulong
     /// <summary>Whether the reader asks for the entry, apart from its name and time.</summary>
     public bool Selects(HistoryEntry entry)
     {
-        if (OnlyEvents && (!entry.IsOfEvent || _leftOutNames.Contains(entry.Name)))
+        if (OnlyEvents && !entry.IsOfEvent)
+        {
+            return false;
+        }
+
+        // A command or a deploy may have the name of a queue.
+        if (OnlyEvents && !entry.IsRolloutStep && _leftOutNames.Contains(entry.Name))
         {
             return false;
         }
@@ -82,7 +88,7 @@ internal sealed class HistoryFilter(long since, ByteString name = default, ulong
             return false;
         }
 
-        if (OnlyEvents && summary.EventNames?.TrueForAll(_leftOutHashes.Contains) == true)
+        if (OnlyEvents && !summary.HasRolloutSteps && summary.EventNames?.TrueForAll(_leftOutHashes.Contains) == true)
         {
             return false;
         }
