@@ -1,7 +1,7 @@
 # The recipe for rolling deploys, under load.
 
 deploy_base() {
-    locally "base $1 is deployed" "serf deploy -tag=role=web -file=base.sh base $1 -- sh base.sh $1"
+    locally "base $1 is deployed" "serf deploy -spare-copies -tag=role=web -file=base.sh base $1 -- sh base.sh $1"
 }
 
 # Prints an ID for each web server, which changes when its application starts.
@@ -34,7 +34,7 @@ install -m 644 "$parts/base.sh" "$home"
 # From here on, the application cannot start without the base.
 printf '[Service]\nEnvironmentFile=/etc/myapp.env\n' >>"$home/build/myapp.service"
 deploy_base b1
-locally 'a1 is deployed' "$(recipe a1)"
+locally 'a1 is deployed' "$(recipe a1 '-batch=1 -spare-copies')"
 balances
 await 'both answer' 'curl -fsS localhost:80 && curl -fsS localhost:81'
 
