@@ -373,7 +373,9 @@ internal sealed class JobWorld
     public SimAgent Start(Machine machine, bool isLoner, bool mayWorkAlone = false)
     {
         bool isFirst = machine.LifeCount == 0;
-        bool expectsPeers = !mayWorkAlone && (!isFirst || machine.Slot > 0);
+
+        // To a default store, other join addresses would mean that the founder has moved.
+        bool expectsPeers = !mayWorkAlone && (!isFirst || machine.Slot > 0 || Options.HasDefaultStores);
         machine.Start(expectsPeers);
         SimAgent agent = machine.Agent!;
         agent.Host.HasJoined = isFirst && machine.Slot == 0;
