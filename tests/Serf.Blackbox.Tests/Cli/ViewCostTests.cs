@@ -37,12 +37,23 @@ public sealed class ViewCostTests : BlackboxTest
         agent.AwaitStatuses("a=alive b=alive", _patience);
         using HttpPort port = new(address);
 
+        // The work queue reads the store once after the start.
+        long read = -1;
+        Eventually.True("the agent is idle", _patience, IsIdle, pause: TimeSpan.FromSeconds(2));
+
         Assert.Contains("purge", Cheap(() => agent.Cli("top", "-format=json").Output), StringComparison.Ordinal);
         Assert.Contains("/prices", Cheap(() => agent.Run("history", "-name=purge")), StringComparison.Ordinal);
         Assert.Contains("member-join", Cheap(() => agent.Run("history", "-node=" + other.Name)), StringComparison.Ordinal);
         string[] lines = Cheap(() => port.Get("/v1/history?name=mail&last=5").Body).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(5, lines.Length);
         Assert.All(lines, line => Assert.NotNull(JsonNode.Parse(line)!["id"]));
+
+        bool IsIdle()
+        {
+            long before = read;
+            read = BytesReadBy(agent);
+            return before >= 0 && read - before < 100_000;
+        }
 
         string Cheap(Func<string> view)
         {

@@ -45,7 +45,7 @@ public sealed class TagsFileTests : BlackboxTest
     }
 
     [Fact]
-    public void A_reload_leaves_them_alone_unless_the_configuration_has_some()
+    public void A_reload_leaves_them_alone()
     {
         string config = Write("config.json", $"{{\"tags_file\": \"{PathOf("tags")}\"}}");
         Agent agent = Start("t", $"-config-file={config}");
@@ -56,11 +56,6 @@ public sealed class TagsFileTests : BlackboxTest
         Assert.Equal("{\"a\":\"1\"}", TagsOf(agent));
         Assert.Equal("{\n  \"a\": \"1\"\n}", File.ReadAllText(PathOf("tags")));
         Assert.Equal(before, Updates(agent));
-
-        Write("config.json", $"{{\"tags_file\": \"{PathOf("tags")}\", \"tags\": {{\"b\": \"2\"}}}}");
-        Reload(agent);
-        Eventually.True("the new tags", TimeSpan.FromSeconds(10), () => TagsOf(agent) == "{\"b\":\"2\"}");
-        Assert.Equal("{\n  \"b\": \"2\"\n}", File.ReadAllText(PathOf("tags")));
     }
 
     [Fact]

@@ -46,6 +46,7 @@ public sealed class TelemetryTests : BlackboxTest
         ["c memberlist.degraded.probe"] = "likewise",
         ["c memberlist.degraded.timeout"] = "likewise",
         ["c memberlist.ping.lost"] = "only ours counts them",
+        ["c serf.tree.fallback"] = "only ours has a tree, whose receipts may be late under load",
         ["c serf.query_duplicate_acks"] = "ours answers twice, in case an answer was lost",
         ["c serf.query_duplicate_responses"] = "likewise",
     };

@@ -127,6 +127,9 @@ public abstract class CrossTest : BlackboxTest
             shown,
             @"(?m)^.*\[INFO\] (agent: Storing events in|serf: The events, jobs and keys that were stored before) .*\n",
             string.Empty);
+
+        // Our agent remembers the events of earlier cases.
+        shown = Regex.Replace(shown, @"(?m)^.*\[WARN\] agent: Replaying only the events that .*\n", string.Empty);
         return step.IsUnordered ? Masks.Sorted(shown) : shown;
     }
 
