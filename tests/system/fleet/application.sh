@@ -41,7 +41,7 @@ check 'a closed name fails, and names the way out' "! $(block docs/recipes.md se
 check 'HTTP refuses it too' "$(block docs/recipes.md post) 2>&1 | grep 'error: 403'"
 follow docs/recipes.md open
 count_jobs='serf history -name=queue | grep -c "by web.: ok"'
-before=$(inside "$count_jobs")
+before=$(inside "$count_jobs || :")
 check 'root sends an item' "$(block docs/recipes.md send)"
 check 'another user sends one' "runuser -u anna -- $(block docs/recipes.md post)"
 await 'both have run' "[ \$($count_jobs) = $((before + 2)) ]"
@@ -72,7 +72,7 @@ check 'other users get neither its key nor the socket' \
 say "cron sends with the key"
 add_cron web1
 count_jobs='serf history -name=myapp.mail | grep -c "by web.: ok"'
-before=$(inside "$count_jobs")
+before=$(inside "$count_jobs || :")
 block docs/recipes.md signed.cron | sed 's/^0/*/; s|$| >/dev/null 2>>/tmp/warnings|' >"$directory/web1/etc/cron.d/digest"
 await_cron 'its job has run' "[ \$($count_jobs) -gt $before ]"
 check 'it has printed no warning' 'rm /etc/cron.d/digest && cat /tmp/warnings && [ ! -s /tmp/warnings ]'
