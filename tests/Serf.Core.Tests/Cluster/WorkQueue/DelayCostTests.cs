@@ -2,6 +2,7 @@ using System;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Cluster.Store.Replication;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
@@ -63,7 +64,9 @@ public sealed class DelayCostTests(ITestOutputHelper output)
         Assert.Equal(Count, SummaryOn(_mail.Worker).DelayedCount);
         Assert.Equal(0, after.IdleVisits);
         Assert.InRange(after.IdlePackets, 0, before.IdlePackets * 5 / 4);
-        Assert.InRange(after.JobVisits, 0, before.JobVisits * 5 / 4);
+
+        // A comparison of tables that meets a job in flight walks its block, which the last delayed jobs share.
+        Assert.InRange(after.JobVisits, 0, (before.JobVisits * 5 / 4) + (2 * BlockChecksums.BlockSize));
         Assert.InRange(after.JobSeconds, 0, before.JobSeconds * 5 / 4);
     }
 
