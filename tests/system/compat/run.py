@@ -23,6 +23,9 @@ RELEASE_PAGE = ROOT / "docs/releases/2.0.md"
 # The reports that take many minutes skip themselves with these words.
 EXPECTED_SKIP = "Run by hand: make "
 
+# These run one after the other, for minutes. .ci/run leaves today's versions to the nightly run too.
+NIGHTLY_CLASSES = (".FloodTests.", ".NetworkTests.", ".OutcomeTests.", ".QueueEnduranceTests.", ".AlarmLifeTests.")
+
 ERROR_LINE_COUNT = 8
 PROGRESS_SECONDS = 30
 
@@ -126,7 +129,7 @@ def changed_tests(suite: Suite) -> list[Test]:
     changes = {project: find_changes(WORK / suite.release, ROOT, project) for project in PROJECTS}
     tests = [test for test in suite.tests if changes[test.project].covers(test.method)]
     print(f"{suite.release}: {len(tests)} of {len(suite.tests)} tests have been changed or deleted, or use something that has")
-    return tests
+    return [test for test in tests if not any(name in test.name for name in NIGHTLY_CLASSES)]
 
 
 def check(arguments: argparse.Namespace, program: Path) -> int:
