@@ -172,7 +172,7 @@ public sealed class StoredHandlerTests : StoredHandlerFixture
 
     [Theory]
     [InlineData("printf 'ok\\ndebug\\n'", "skipping it: \"debug\"")]
-    [InlineData("printf 'ok\\nerror twice\\n'", "wrote a line while idle")]
+    [InlineData("printf 'ok\\nok twice\\n'", "wrote a line while idle")]
     [InlineData("printf 'ok\\nunfinished'", "wrote a line while idle")]
     [InlineData("echo; echo ok", "skipping it: \"\"")]
     [InlineData("head -c 100000 /dev/zero; echo; echo ok", "8192 bytes or more")]
