@@ -169,6 +169,9 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
         && run.SeenAt + SimAgent.SyncTime < Instant.Min(run.Agent.EndedAt, wait.BegunAt)
             && !run.Agent.WasFrozenSince(run.SeenAt);
 
+    private bool Names(Wait wait, Machine machine) => cluster.Machines.Exists(other => other.Runs.Exists(
+        run => run.Event.Id == wait.Id && run.Event.Target?.Names(ByteString.FromText(machine.Name)) == true));
+
     // The other kinds of failure say nothing about a process.
     private static bool IsTrue(HandlerResult result, List<SimRun> runs) =>
         result.Kind is not (FailureKind.None or FailureKind.Exited or FailureKind.Stopped)
@@ -232,6 +235,12 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
     // No counted machine lacks a success.
     private bool HasCauseToFail(Wait wait, bool hasSuccess)
     {
+        // By docs/event-handlers.md, a node without a handler is "not counted, unless `-node` names it".
+        if (cluster.Present.Any(machine => machine.HandlersOf(wait.Sent.Name).Count == 0 && Names(wait, machine)))
+        {
+            return true;
+        }
+
         if (hasSuccess)
         {
             // Another client's retry may have succeeded after a node had reported its failure.
