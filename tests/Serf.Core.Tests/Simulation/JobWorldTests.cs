@@ -33,6 +33,10 @@ public sealed class JobWorldTests
     }
 
     [Fact]
+    public void A_sender_that_restarts_before_its_first_contact_keeps_the_payload_of_an_early_job() =>
+        Assert.Null(new SimWorld(3_711_415).Run().Failure);
+
+    [Fact]
     public void A_seed_repeats_its_world() =>
         Assert.Equal(new SimWorld(JobWorldOptions.FirstSeed).Run().Trace, new SimWorld(JobWorldOptions.FirstSeed).Run().Trace);
 }
