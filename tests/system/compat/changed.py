@@ -1,7 +1,8 @@
 """Finds the tests of a release that today's tree has changed or deleted. In doubt, a test counts as changed.
 
 C# is compared member by member, without comments. A changed test selects itself. Any other change selects the whole
-file, and then each file that names one of its types, and so on.
+file, and then each file that names one of its types, and so on. The harness selects nothing: every test uses it, and
+all tests take too long for CI.
 """
 import re
 from collections import Counter
@@ -36,6 +37,9 @@ def find_changes(released: Path, today: Path, project: str) -> Changes:
     affected = []
     others = []
     for path in _files_of(released, project):
+        if "Harness" in path.parts:
+            continue
+
         old, new = _read(released / path), _read(today / path)
         if path.suffix != ".cs":
             # Settings, scripts and recorded output, which any test may use.

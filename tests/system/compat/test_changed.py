@@ -20,7 +20,8 @@ FILES = {
     "tests/P/P.csproj": '<Compile Include="../Other/Tool.cs" />',
     "tests/P/expected.txt": "recorded",
     "tests/Other/Tool.cs": source("Tool", HELPER),
-    "tests/P/Base.cs": source("Base", "    protected Tool Make() => new(3);", fact("Inherited", "Exits(4)")),
+    "tests/P/Harness/Root.cs": source("Root", "    protected int Port() => 6;"),
+    "tests/P/Base.cs": source("Base : Root", "    protected Tool Make() => new(3);", fact("Inherited", "Exits(4)")),
     "tests/P/A.cs": source("A : Base", FIRST, fact("Second", "Exits(2)")),
     "tests/P/B.cs": source("B", fact("Third", 'Follow("docs/page.md")')),
     "docs/page.md": "prints five",
@@ -55,6 +56,9 @@ class ChangedTests(unittest.TestCase):
     def test_a_helper_selects_all_that_can_reach_it(self) -> None:
         self.assertEqual(OF_A, selected("new(3)", "new(0)"))
         self.assertEqual(OF_A, selected("=> 7", "=> 0"))
+
+    def test_the_harness_selects_nothing(self) -> None:
+        self.assertEqual([], selected("=> 6", "=> 0"))
 
     def test_an_addition_that_old_code_uses_selects_it(self) -> None:
         for member in "private void Exits(int code) { }", "public A() { }", "public override void Close() { }":
