@@ -46,7 +46,7 @@ public sealed class DefaultStoreTests : BlackboxTest
     }
 
     [Fact]
-    public void A_replay_after_a_restart_repeats_nothing_and_says_so()
+    public void A_replay_without_a_snapshot_repeats_the_events_at_each_start()
     {
         Agent sender = Start("a");
         sender.Run("event", "-coalesce=false", "item", "1");
@@ -55,11 +55,21 @@ public sealed class DefaultStoreTests : BlackboxTest
         AwaitRecorded("runs", 1);
         Stop(worker);
 
-        Restart(worker, flags).Process.WaitForOutput("To run the others again at each start, pass -event-store=off");
+        Restart(worker, flags).Process.WaitForOutput("Storing no events, so that each start replays them");
         sender.Run("event", "-coalesce=false", "item", "2");
 
-        AwaitRecorded("runs", 2);
-        Assert.Equal(["1", "2"], PayloadsOf("item"));
+        AwaitRecorded("runs", 3);
+        Assert.Equal(["1", "1", "2"], PayloadsOf("item"));
+    }
+
+    [Fact]
+    public void A_worker_with_a_replay_is_told_to_name_its_store()
+    {
+        CliResult result = CliResult.Of(
+            Binaries.Ours, new Dictionary<string, string>(), ["agent", "-check", "-replay", "-event-handler=one:mail=true"]);
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("With -replay and no snapshot, an agent has no default store", result.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -331,7 +341,7 @@ public sealed class DefaultStoreTests : BlackboxTest
         Dictionary<string, string> home = new() { ["HOME"] = Folder };
         Agent agent = Start("a");
         Assert.Contains("an agent still uses", CliResult.Of(Binaries.Ours, home, ["reset", "-yes"]).Error, StringComparison.Ordinal);
-        Stop(agent);
+        agent.Run("leave");
 
         CliResult reset = CliResult.Of(Binaries.Ours, home, ["reset", "-yes"]);
 

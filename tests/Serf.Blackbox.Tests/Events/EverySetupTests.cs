@@ -128,9 +128,8 @@ public sealed class EverySetupTests : BlackboxTest
         Run(a, "query", "-timeout=1ms", "load");
         Run(a, "event", "deploy", "v2");
 
-        // An agent without any file cannot know what it has missed, so it has to ask for all recent events.
-        string[] replay = _setup == Setup.Plain ? ["-replay", $"-join={a.Gossip}"] : [];
-        Launch("b", b.Address, [Records("user,query", "b"), .. replay]);
+        string[] join = _setup == Setup.Plain ? [$"-join={a.Gossip}"] : [];
+        Launch("b", b.Address, [Records("user,query", "b"), .. join]);
 
         AwaitLine("b", "deploy v2");
         Assert.Equal(["deploy v1", "deploy v2"], Recorded("b").Distinct());

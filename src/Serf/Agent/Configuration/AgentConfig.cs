@@ -22,7 +22,14 @@ internal sealed class AgentConfig
     /// <summary>Whether the node looks for other nodes by itself.</summary>
     public bool FindsPeers => Has(Settings.StartJoin) || Has(Settings.RetryJoin) || Has(Settings.Discover);
 
-    public bool IsStoreOff => Get(Settings.EventStore) == StoreOff;
+    /// <summary>
+    /// The agent has no default store, because it asks for the cluster's past at each start. Users of HashiCorp Serf
+    /// rebuild a node's state that way, and a store would skip the events that the node has handled.
+    /// </summary>
+    public bool ReplaysAtEachStart =>
+        Get(Settings.ReplayOnJoin) && Get(Settings.SnapshotPath).Length == 0 && !Has(Settings.EventStore);
+
+    public bool IsStoreOff => Get(Settings.EventStore) == StoreOff || ReplaysAtEachStart;
 
     /// <summary>The directory of the event store if a setting names it; otherwise empty.</summary>
     public string ConfiguredStore => IsStoreOff ? "" : Get(Settings.EventStore);

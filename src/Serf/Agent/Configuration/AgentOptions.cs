@@ -36,9 +36,6 @@ internal sealed record AgentOptions
 
     private const string UnknownInterface = "route ip+net: no such network interface";
 
-    private const string StoreHint =
-        $"Set event_store to a directory, or remove \"off\" or the empty {EventStoreVariable}";
-
     // Minimum retry interval and broadcast timeout.
     private static readonly TimeSpan _oneSecond = TimeSpan.FromSeconds(1);
 
@@ -333,7 +330,7 @@ internal sealed record AgentOptions
             throw new SerfException("Invalid run_signers: serf run needs an event store"
                 + config.PlaceOf(Settings.RunSigners))
             {
-                Hint = StoreHint,
+                Hint = StoreHintFor(config),
             };
         }
 
@@ -352,11 +349,15 @@ internal sealed record AgentOptions
             string path = ConfigVariables.TextOf(EventStoreVariable, Settings.EventStore, machine, warnings);
             config.Add(Settings.EventStore, path.Length > 0 ? path : AgentConfig.StoreOff);
         }
-        else if (machine.DefaultStores() is { Length: > 0 } parent)
+        else if (!config.ReplaysAtEachStart && machine.DefaultStores() is { Length: > 0 } parent)
         {
             config.DefaultStore = $"{parent}/{DefaultStore.NameOf(config.Get(Settings.NodeName))}";
         }
     }
+
+    private static string StoreHintFor(AgentConfig config) => config.ReplaysAtEachStart
+        ? "Set event_store to a directory. With -replay and no snapshot, an agent has no default store"
+        : $"Set event_store to a directory, or remove \"off\" or the empty {EventStoreVariable}";
 
     // Whoever writes one of these wants no store, and would get one in the working directory.
     private static void CheckStoreWord(AgentConfig config)
@@ -377,7 +378,10 @@ internal sealed record AgentOptions
         const string Start = "Invalid event script: a one: handler ";
         if (Config.IsStoreOff && EventHandlers.Any(static rule => rule.Options.Retries > 0) && !TakesJobs)
         {
-            throw new SerfException("Invalid event script: a handler with retries needs an event store");
+            throw new SerfException("Invalid event script: a handler with retries needs an event store")
+            {
+                Hint = StoreHintFor(Config),
+            };
         }
 
         if (!TakesJobs)
@@ -390,7 +394,7 @@ internal sealed record AgentOptions
             // Without a store, a rolling restart would lose the queued jobs.
             throw new SerfException(Start + "needs an event store")
             {
-                Hint = StoreHint,
+                Hint = StoreHintFor(Config),
             };
         }
 

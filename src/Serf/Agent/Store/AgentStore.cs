@@ -88,6 +88,11 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
         AgentOptions options, ushort port, ILog log, Action<string> reportWait, out string? error)
     {
         error = null;
+        if (options.Config.ReplaysAtEachStart)
+        {
+            log.Write(LogLevel.Info, "agent: Storing no events, so that each start replays them. See event_store");
+        }
+
         if (options.Config.IsStoreOff)
         {
             return null;
@@ -109,16 +114,6 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
             if (isDefault)
             {
                 log.Write(LogLevel.Info, $"agent: Storing events in {path}");
-            }
-
-            // Without a snapshot, HashiCorp Serf replays the same events at each start, and a node may rely on that.
-            if (isDefault && store.HasPast && options.Get(Settings.ReplayOnJoin)
-                && options.Get(Settings.SnapshotPath).Length == 0)
-            {
-                log.Write(
-                    LogLevel.Warn,
-                    "agent: Replaying only the events that this node has not handled. "
-                    + "To run the others again at each start, pass -event-store=off");
             }
 
             return new AgentStore(directory, path, store, log);

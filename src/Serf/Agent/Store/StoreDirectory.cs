@@ -77,12 +77,17 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
             throw new SerfException($"{path} belongs to another user");
         }
 
+        AwaitEndingAgent(path);
+        return new StoreDirectory(path);
+    }
+
+    /// <summary>Waits briefly for an agent that was killed, or that has left and is about to stop.</summary>
+    public static void AwaitEndingAgent(string path)
+    {
         for (long end = Environment.TickCount64 + KillMillisecondsMax; IsInUse(path) && Environment.TickCount64 < end;)
         {
             Thread.Sleep(LockPollMilliseconds);
         }
-
-        return new StoreDirectory(path);
     }
 
     /// <summary>Whether an agent holds this event store.</summary>

@@ -25,7 +25,14 @@ internal sealed class DefaultStoreReset(CliContext context)
             return false;
         }
 
-        ThrowIfInUse(stores);
+        // `serf leave` returns before the agent has closed its store.
+        foreach (string store in stores)
+        {
+            StoreDirectory.AwaitEndingAgent(store);
+            StoreDirectory.AwaitStoppingAgent(store, line => context.Output.Write(line + "\n"));
+            ThrowIfInUse([store]);
+        }
+
         context.Output.Write("This removes the stored events, jobs and keys in:\n"
             + string.Concat(stores.ConvertAll(static path => $"  {path}\n")));
         confirm();

@@ -125,11 +125,9 @@ public abstract class CrossTest : BlackboxTest
         // Each start of our agent names its default store, and a join says if it leaves the events of earlier cases behind.
         shown = Regex.Replace(
             shown,
-            @"(?m)^.*\[INFO\] (agent: Storing events in|serf: The events, jobs and keys that were stored before) .*\n",
+            @"(?m)^.*\[INFO\] (agent: Storing (no events,|events in)|serf: The events, jobs and keys that were stored before"
+            + @"|serf: The event store lacks) .*\n",
             string.Empty);
-
-        // Our agent remembers the events of earlier cases.
-        shown = Regex.Replace(shown, @"(?m)^.*\[WARN\] agent: Replaying only the events that .*\n", string.Empty);
         return step.IsUnordered ? Masks.Sorted(shown) : shown;
     }
 
