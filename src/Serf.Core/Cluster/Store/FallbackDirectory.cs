@@ -124,8 +124,16 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
         if (IsWritable())
         {
             disk.Remove(file);
+            return;
         }
-        else if (StoreSalvage.Find(disk, file) is null)
+
+        // The marker stays until Save has written all changes.
+        if (file == MarkerFile)
+        {
+            return;
+        }
+
+        if (StoreSalvage.Find(disk, file) is null)
         {
             _changed.Remove(file);
         }

@@ -67,6 +67,19 @@ public sealed class DefaultStoreDiskTests
         Assert.True(Open(machine: 2).IsStale);
     }
 
+    [Fact]
+    public void A_store_stays_stale_through_a_restart_on_a_disk_that_is_still_full()
+    {
+        Assert.Null(Open().Sync());
+        Assert.Null(_disk.Append(FallbackDirectory.MarkerFile, []));
+        _disk.IsFull = true;
+        Assert.Null(Open().Sync());
+
+        _disk.IsFull = false;
+
+        Assert.True(Open().IsStale);
+    }
+
     private static UserEvent Event(ulong time) => new(time, ByteString.FromText("note"), null, coalesce: false);
 
     private static IEnumerable<ulong> TimesIn(EventStore store)
