@@ -39,6 +39,11 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
     public string? Refusal { get; set; }
 
+    /// <summary>Events end only when a test calls one of <see cref="EventEnds"/>.</summary>
+    public bool KeepsReplyOrder { get; set; }
+
+    public List<Action<string?>> EventEnds { get; } = [];
+
     public string? NotReadyReason { get; set; }
 
     public CannedQueues Queues => field ??= new(Calls);
@@ -100,6 +105,12 @@ internal sealed class FakeAgent : IClientAgent, ILog
         string bytes = request.Payload is null ? "nil" : Convert.ToHexString(request.Payload);
         Calls.Add($"event {request.Name} {bytes} {request.Coalesce}");
         Taking?.Invoke();
+        if (KeepsReplyOrder)
+        {
+            EventEnds.Add(ended);
+            return;
+        }
+
         ended(Refusal);
     }
 

@@ -212,7 +212,7 @@ internal sealed partial class RpcSession
         if (holdsCommands)
         {
             _unansweredCount++;
-            _lastUnanswered = (sequence, request.Name);
+            _lastUnanswered = new UnansweredEvent(sequence, request.Name, request.Payload);
         }
     }
 
@@ -220,12 +220,20 @@ internal sealed partial class RpcSession
     {
         _unansweredCount--;
         _awaitsEvents &= _unansweredCount > 0;
-        if (!_isAnsweredEarly)
+        if (_lastUnanswered?.Sequence == sequence)
+        {
+            _lastUnanswered = null;
+        }
+
+        if (_answeredEarly?.Sequence == sequence)
+        {
+            _answeredEarly = null;
+        }
+        else
         {
             Reply(error, sequence);
         }
 
-        _isAnsweredEarly = false;
         if (!_isClosed)
         {
             Process(_agent.Clock);
@@ -235,11 +243,17 @@ internal sealed partial class RpcSession
     // A stored event is delivered before its sender is told.
     private void AnswerBefore(SerfEvent delivered)
     {
-        if (_unansweredCount == 1 && _lastUnanswered is { } last
-            && delivered is UserEvent { IsOwn: true } own && own.Name == last.Name)
+        if (_unansweredCount != 1 || _lastUnanswered is not { } last || delivered is not UserEvent { IsOwn: true } own)
+        {
+            return;
+        }
+
+        // A job may still be refused.
+        if (own.Origin.Class != EventClass.Job && own.Name == last.Name
+            && own.Payload.AsSpan().SequenceEqual(last.Payload))
         {
             _lastUnanswered = null;
-            _isAnsweredEarly = true;
+            _answeredEarly = last;
             Reply("", last.Sequence);
         }
     }
@@ -381,5 +395,14 @@ internal sealed partial class RpcSession
 
                 return status;
             }));
+    }
+
+    private sealed class UnansweredEvent(ulong sequence, ByteString name, byte[]? payload)
+    {
+        public ulong Sequence => sequence;
+
+        public ByteString Name => name;
+
+        public byte[]? Payload => payload;
     }
 }

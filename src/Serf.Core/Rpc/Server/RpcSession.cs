@@ -70,9 +70,9 @@ internal sealed partial class RpcSession : IClientSession
     private int _unansweredCount;
     private bool _awaitsEvents;
 
-    // The last of those events, until it has its reply.
-    private (ulong Sequence, ByteString Name)? _lastUnanswered;
-    private bool _isAnsweredEarly;
+    // The last of those events until it has its reply, and the one that has got its reply before its end.
+    private UnansweredEvent? _lastUnanswered;
+    private UnansweredEvent? _answeredEarly;
 
     // That command has no body, so no further input starts it.
     private bool _isCommandHeld;
