@@ -17,8 +17,10 @@ internal static class RunJson
     /// <param name="kept">Says that the event may still run as a job; null if it does not.</param>
     /// <param name="isCutOff">The exit code of a command was lost in a restart that the client expected.</param>
     /// <param name="namesOthers">The line may have the IDs of other events.</param>
+    /// <param name="labelOf">Shortens the commands; null to show them whole.</param>
     public static string Line(
-        string node, EventOutcome outcome, string? kept = null, bool isCutOff = false, bool namesOthers = true)
+        string node, EventOutcome outcome, string? kept = null, bool isCutOff = false, bool namesOthers = true,
+        Func<string, string>? labelOf = null)
     {
         EventReport report = outcome.Reports[node];
         using JsonWriter json = new();
@@ -61,7 +63,7 @@ internal static class RunJson
         foreach (HandlerResult result in report.Results)
         {
             json.BeginObject();
-            json.Text("command"u8, result.Command);
+            json.Text("command"u8, labelOf?.Invoke(result.Command) ?? result.Command);
             json.Number("attempt"u8, result.Attempt);
             json.Text("failure"u8, result.Failure);
             json.Number("milliseconds"u8, (long)result.Duration.TotalMilliseconds);

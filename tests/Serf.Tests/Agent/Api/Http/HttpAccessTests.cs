@@ -143,7 +143,7 @@ public sealed class HttpAccessTests
     public void A_replaced_event_shows_the_newer_one_only_with_the_token(string token, bool isShown)
     {
         HttpFixture bed = NewBed(Caller.LocalUser);
-        HandlerResult run = new("./work", 1, "error for bob", default, 0, "dear bob"u8.ToArray(), IsOver: true);
+        HandlerResult run = new("./work --key=secret", 1, "error for bob", default, 0, "dear bob"u8.ToArray(), IsOver: true);
         EventId newer = new(9, 9);
 
         bed.Send($"GET /v1/events/{AddJob(bed, Open)}?output=true HTTP/1.0\n{token}\n");
@@ -291,6 +291,8 @@ public sealed class HttpAccessTests
         Assert.Contains("debug", body, StringComparison.Ordinal);
         Assert.DoesNotContain("swordfish", body, StringComparison.Ordinal);
         Assert.Equal(401, bed.Get("/v1/members?tag=kept.password=s.*").Status);
+        Assert.Equal(401, Ask(bed, $"POST /v1/event/{Open}?tag=kept.password=s", Caller.LocalUser));
+        Assert.Equal(401, Ask(bed, $"POST /v1/query/{Open}?tag=kept.password=s", Caller.LocalUser));
     }
 
     [Fact]

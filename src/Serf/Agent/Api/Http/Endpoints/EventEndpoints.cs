@@ -140,6 +140,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             ?? TakeOutput(parameters, out tail)
             ?? (parameters.Has("key") ? new HttpError(400, "send the key in the header Idempotency-Key") : null)
             ?? parameters.Rest()
+            ?? new PayloadTags(agent, request.Caller).CheckFilters(tags)
             ?? (counts is null || wait != TimeSpan.Zero ? null : new HttpError(400, "counts needs wait"))
             ?? (tail is null || wait != TimeSpan.Zero ? null : new HttpError(400, "output needs wait"));
         EventTarget? target = error is null ? TargetOf(nodes, tags, delay) : null;
@@ -198,6 +199,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             ?? parameters.Take("ack", ref wantsAcks)
             ?? parameters.Take("timeout", ref timeout)
             ?? parameters.Rest()
+            ?? new PayloadTags(agent, request.Caller).CheckFilters(tags)
             ?? open.CheckSending(request, tags, signature);
         List<MemberInfo> members = nodes.Count == 0 ? [] : [.. agent.Members()];
         foreach (ByteString node in nodes)

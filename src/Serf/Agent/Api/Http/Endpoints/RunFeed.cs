@@ -327,7 +327,13 @@ internal sealed class RunFeed(
             || report is { State: RunState.Ended, IsSuccess: false };
         OutcomeVerdict verdict = report.State == RunState.NoHandler ? OutcomeVerdict.NoHandler : OutcomeVerdict.TooFew;
         string? kept = expectation is null && isFailure ? Kept(verdict) : null;
-        return RunJson.Line(node, _outcome, kept, namesOthers: Access == ResultAccess.All);
+        if (Access == ResultAccess.All)
+        {
+            return RunJson.Line(node, _outcome, kept);
+        }
+
+        // The arguments of handlers may be secrets.
+        return RunJson.Line(node, _outcome, kept, namesOthers: false, labelOf: RunTotals.OpenLabelOf);
     }
 
     private string? Kept(OutcomeVerdict verdict)
