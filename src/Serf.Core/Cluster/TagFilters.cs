@@ -37,8 +37,8 @@ internal sealed class TagFilters(IReadOnlyList<KeyValuePair<ByteString, ByteStri
         }
     }
 
-    /// <summary>Whether the filters travel just as they were given.</summary>
-    public bool IsAnchored => Anchored.TrueForAll(filter => given.Contains(filter));
+    /// <summary>Whether the filters match only whole values just as they were given.</summary>
+    public bool IsAnchored => given.All(filter => filter.Value.Equals("^$"u8) || Anchored.Contains(filter));
 
     /// <returns>An expression that matches only whole values, or the same one if it is not valid.</returns>
     public static string Anchor(string expression)

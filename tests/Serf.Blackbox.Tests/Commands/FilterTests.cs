@@ -60,6 +60,7 @@ public sealed class FilterTests : CommandCluster
         Assert.Equal(400, status);
         Assert.Contains("tag=role=^web$", body, StringComparison.Ordinal);
         Assert.Equal(400, port.Post("/v1/event/mark?tag=zone=", "").Status);
+        Assert.NotEqual(400, port.Post($"/v1/event/mark?tag=zone=%5E$&signature={signature}", "").Status);
     }
 
     [Fact]

@@ -143,7 +143,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             ?? new PayloadTags(agent, request.Caller).CheckFilters(tags)
             ?? (counts is null || wait != TimeSpan.Zero ? null : new HttpError(400, "counts needs wait"))
             ?? (tail is null || wait != TimeSpan.Zero ? null : new HttpError(400, "output needs wait"));
-        EventTarget? target = error is null ? TargetOf(nodes, tags, delay) : null;
+        EventTarget? target = error is null ? TargetOf(nodes, tags, delay, signature is not null) : null;
         ByteString name = signature?.AddTo(request.Name) ?? request.Name;
         error ??= EventKinds.RefusalOf(target?.AddTo(name) ?? name);
         if (error is null && open.CheckSending(request, tags, signature) is { } closed)
@@ -340,10 +340,17 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
     }
 
     /// <returns>Null for an event that is for all nodes, and at once.</returns>
-    private static EventTarget? TargetOf(List<ByteString> nodes, Tags tags, TimeSpan delay) =>
-        nodes.Count + tags.Count > 0 || delay > TimeSpan.Zero
-            ? new EventTarget(nodes, Tags.From(new TagFilters([.. tags.Entries]).Anchored)).WithDelay(delay)
-            : null;
+    private static EventTarget? TargetOf(List<ByteString> nodes, Tags tags, TimeSpan delay, bool isSigned)
+    {
+        if (nodes.Count + tags.Count == 0 && delay <= TimeSpan.Zero)
+        {
+            return null;
+        }
+
+        // A signature covers the expressions as they were given.
+        Tags filters = isSigned ? tags : Tags.From(new TagFilters([.. tags.Entries]).Anchored);
+        return new EventTarget(nodes, filters).WithDelay(delay);
+    }
 
     // An empty value is an error: a variable that is not set must not make the job run at once.
     private static HttpError? TakeDelay(HttpParameters parameters, out TimeSpan delay)
