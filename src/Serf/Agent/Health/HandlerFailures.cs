@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Threading;
 using Serf.Cluster;
 using Serf.Cluster.Health;
+using Serf.Cluster.History;
 using Serf.Host;
 using Serf.Primitives;
 
@@ -40,6 +41,12 @@ internal sealed class HandlerFailures
     /// <inheritdoc cref="Record(SerfEvent, string, string?)"/>
     public void Record(SerfEvent cause, string command, string? reason, Instant now)
     {
+        // Something newer has made the event pointless. No program has run, and no retry could end the alarm.
+        if (reason == FailureText.LaterRollout || FailureText.KindOf(reason) == FailureKind.Replaced)
+        {
+            return;
+        }
+
         (string name, byte[]? payload) = cause switch
         {
             UserEvent user => ($"{user.Name}", user.Payload),

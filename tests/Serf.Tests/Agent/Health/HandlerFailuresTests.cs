@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Agent.Health;
 using Serf.Cluster;
 using Serf.Cluster.Health;
+using Serf.Cluster.History;
 using Serf.Primitives;
 using Xunit;
 
@@ -48,6 +49,17 @@ public sealed class HandlerFailuresTests
         _failures.Record(new UserEvent(1, name, null, false), "a.sh", "exit status 1", At(0));
 
         Assert.Empty(Faults(0));
+    }
+
+    [Fact]
+    public void An_event_that_a_newer_one_replaces_is_no_failure_and_ends_none()
+    {
+        _failures.Record(Event("site", 1), "a.sh", FailureText.LaterRollout, At(0));
+        Assert.Empty(Faults(0));
+
+        _failures.Record(Event("site", 1), "a.sh", "exit status 1", At(0));
+        _failures.Record(Event("site", 1), "a.sh", FailureText.ReplacedBy(new EventId(2, 2)), At(0));
+        Assert.Equal(["site: exit status 1"], Faults(0));
     }
 
     private static Instant At(int minutes) => default(Instant) + TimeSpan.FromMinutes(minutes);
