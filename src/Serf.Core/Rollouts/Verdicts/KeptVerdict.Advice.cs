@@ -137,6 +137,13 @@ internal sealed partial class KeptVerdict
             return [];
         }
 
+        // The alarm says the same. A server that is down may have been sick because of this very version.
+        if (facts is { IsRepeat: true, Version.Details.IsForced: true }
+            && Remedies.CautionBeforeForce(facts.Status!) is { } caution)
+        {
+            return [caution];
+        }
+
         return [facts.End == RolloutEnd.Failed ? Repeat : "To try again, repeat the command"];
 
         List<string> WayBack(string reason) => !rollsBack && facts.Status?.Versions is [{ } kept, ..]
