@@ -21,6 +21,18 @@ public sealed class DeployWorldTests
     ];
 
     [Fact]
+    public void Nobody_is_told_to_force_a_version_again_while_its_server_is_down() =>
+        Assert.Null(new DeployWorld(711_320, [], new()).Run());
+
+    [Fact]
+    public void A_hash_stands_for_the_label_that_a_full_disk_has_lost() =>
+        Assert.Null(new DeployWorld(711_615, [], new()).Run());
+
+    [Fact]
+    public void A_record_that_is_offered_after_the_loss_of_all_tables_needs_no_alarm() =>
+        Assert.Null(new DeployWorld(711_948, [], new()).Run());
+
+    [Fact]
     [Trait("Category", "Long")]
     public void Deploys_take_turns_and_rollbacks_pass_sick_servers()
     {

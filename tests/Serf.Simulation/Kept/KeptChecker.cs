@@ -78,8 +78,9 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
         if (subject.Find(serial) is not { } kept)
         {
             // A first rollout stays unfinished when its machines retire, or refuse their batch. What the others have run
-            // is then not kept either.
-            List<Machine> reached = cluster.Machines.FindAll(machine => runs.LastBatchOn(machine)?.Serial > serial);
+            // is then not kept either. A record that a member offers after all tables are lost is no part of a rollout.
+            List<Machine> reached = cluster.Machines.FindAll(machine => runs.LastBatchOn(machine)?.Serial > serial
+                && !(LastRunsOn(machine) is [_, ..] last && last.TrueForAll(IsOffered)));
             bool hasBegun = reached.Count > 0 || runs.BegunSerial > serial;
             Machine? changed = cluster.Present.FirstOrDefault(
                 machine => reached.Contains(machine) || (hasBegun && ShowsRun(machine.Agent!)));
@@ -94,6 +95,8 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
             && subject.TagOf(machine.Agent!).Length > 0 && !machine.Agent!.ShowsFailureOf(subject.Name)
             && !HasFailedCheck(machine) && !runs.HasMissedCheck(machine);
     }
+
+    private static bool IsOffered(SimRun? run) => run is { Event.IsOwn: false } && KeptRunChecker.IsCatchUp(run);
 
     private bool ShowsRun(SimAgent agent) => subject.TagOf(agent).Length > 0 || agent.ShowsFailureOf(subject.Name);
 

@@ -51,15 +51,15 @@ internal sealed class KeptRunChecker(SimCluster cluster, KeptSubject subject) : 
     /// <summary>An event with the kept name, but without the mark.</summary>
     public static bool IsPlain(SimRun run) => run.Event.Keep is null;
 
-    /// <summary>The label of a plain event may be lost with its agent. A hash stands for it then.</summary>
+    /// <summary>
+    /// A handler's progress has only the content, whose hash stands for a label that is lost with its agent. That of a
+    /// rollout is lost only if the disk had no room for the record of the run.
+    /// </summary>
     public bool IsLabelOf(SimRun run, string tag)
     {
-        if (IsPlain(run))
-        {
-            return tag.StartsWith('#') || tag == new ByteString(run.Event.Payload!).ToString();
-        }
-
-        return tag == ReleaseOf(run).Label;
+        bool mayBeLost = IsPlain(run) || (!subject.IsDeploy && run.Agent.Host.IsStopped && run.Machine.DiskFullUntil > run.Agent.StartedAt);
+        string label = IsPlain(run) ? new ByteString(run.Event.Payload!).ToString() : ReleaseOf(run).Label;
+        return tag == label || (mayBeLost && tag == $"#{ContentHash.OfVersion(run.Event):x12}");
     }
 
     /// <returns>The machine's last run of this installer for a rollout; null for none.</returns>
