@@ -57,6 +57,18 @@ internal sealed partial class SerfNode
         static string Jobs(int count) => count == 1 ? "1 job" : $"{count} jobs";
     }
 
+    private bool IsJobWithFiles(in EventOrder order)
+    {
+        if (order.WireName.Span.IndexOf(EventFiles.TagName.Span) < 0)
+        {
+            return false;
+        }
+
+        // A key may create its queue.
+        UserEvent unsent = new(0, order.WireName, null, coalesce: false);
+        return unsent.Files is not null && (!order.Key.IsEmpty || ((IPartObserver)this).IsJob(unsent));
+    }
+
     // A job would go with this node, whereas its sender can keep it, or take it to another agent.
     private EventRejection? RejectionOfOnlyCopy(ReadOnlySpan<byte> wireName)
     {

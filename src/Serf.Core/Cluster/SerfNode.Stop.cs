@@ -14,6 +14,7 @@ internal sealed partial class SerfNode
     public void CloseEvents(Action onClosed, Instant now)
     {
         _signedSender.Close(now);
+        _largeJobs.FirstCopies.Close();
         if (_events.Stored is { } stored)
         {
             _delayedSender.Close(now);

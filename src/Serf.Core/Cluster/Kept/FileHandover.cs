@@ -32,6 +32,14 @@ internal sealed class FileHandover(
     private (ByteString Member, ulong Progress, Instant Since) _asked;
     private bool _hasBegun;
 
+    // The jobs with files whose senders have no answer yet, and how long a leave waits for them.
+    private int _sendingCount;
+    private Instant _sendingUntil = Instant.LongAgo;
+    private Action<Instant>? _onClosed;
+
+    /// <summary>The node leaves, so no member would fetch the files of a further job.</summary>
+    public bool IsClosed { get; private set; }
+
     /// <summary>A member may still take files that none has confirmed.</summary>
     public bool IsBusy { get; private set; }
 
@@ -44,10 +52,43 @@ internal sealed class FileHandover(
         _hasBegun = true;
         if (!IsBusy && Unconfirmed().Any())
         {
-            IsBusy = true;
-            _asked = default;
-            DueAt = now;
+            Resume(now);
         }
+    }
+
+    /// <summary>A client sends a job with files. The job may enter the table until its answer.</summary>
+    /// <returns>To be called in place of <paramref name="onCompleted"/>.</returns>
+    public Action<EventReceipt, EventRejection?> Track(Action<EventReceipt, EventRejection?> onCompleted)
+    {
+        _sendingCount++;
+        return (receipt, rejection) =>
+        {
+            _sendingCount--;
+            onCompleted(receipt, rejection);
+        };
+    }
+
+    /// <summary>The last step before a leave: hands over the jobs that have come since, or are being sent.</summary>
+    /// <param name="onClosed">Runs at once if there is nothing to wait for.</param>
+    public void Close(Action<Instant> onClosed, Instant now)
+    {
+        if (_onClosed is not null)
+        {
+            _onClosed += onClosed;
+            return;
+        }
+
+        // If the handover is still busy, the host has no more time for it.
+        IsClosed = _hasBegun;
+        if (!_hasBegun || IsBusy || (_sendingCount == 0 && !Unconfirmed().Any()))
+        {
+            onClosed(now);
+            return;
+        }
+
+        _onClosed = onClosed;
+        _sendingUntil = now + _stallMax;
+        Resume(now);
     }
 
     /// <summary>Answers a member that leaves.</summary>
@@ -71,11 +112,31 @@ internal sealed class FileHandover(
                 .Where(static one => one.Heir is not null)
                 .Take(CopyRequest.JobCountMax),
         ];
-        IsBusy = next.Count > 0;
         if (next is [(_, { } heir), ..])
         {
             Ask(heir, next.FindAll(one => one.Heir == heir).ConvertAll(static one => one.Job), now);
+            return;
         }
+
+        if (_sendingCount > 0 && now < _sendingUntil)
+        {
+            DueAt = now + _interval;
+            return;
+        }
+
+        IsBusy = false;
+        if (_onClosed is { } onClosed)
+        {
+            _onClosed = null;
+            Node.Later(onClosed);
+        }
+    }
+
+    private void Resume(Instant now)
+    {
+        IsBusy = true;
+        _asked = default;
+        DueAt = now;
     }
 
     private IEnumerable<Job> Unconfirmed() =>

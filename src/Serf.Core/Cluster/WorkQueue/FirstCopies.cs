@@ -28,6 +28,7 @@ internal sealed class FirstCopies(
 
     // No answer waits until a member fetches something again.
     private bool _isStalled;
+    private bool _isClosed;
 
     public void Await(UserEvent job, EventReceipt receipt, FileSet payload, Action answer, Instant now)
     {
@@ -45,6 +46,16 @@ internal sealed class FirstCopies(
         }
 
         _waits.Add(new Wait(receipt.Id, payload, answer, now + _waitMax));
+    }
+
+    /// <summary>The agent ends, and its clients need their answers first.</summary>
+    public void Close()
+    {
+        _isClosed = true;
+        while (_waits is [{ } first, ..])
+        {
+            End(first);
+        }
     }
 
     public override void Advance(Instant now)
@@ -67,7 +78,7 @@ internal sealed class FirstCopies(
             return _waits.Exists(wait => wait.Job == receipt.Id);
         }
 
-        return !_isStalled && hasOtherHolder(job);
+        return !_isClosed && !_isStalled && hasOtherHolder(job);
     }
 
     private void End(Wait wait)
@@ -88,8 +99,7 @@ internal sealed class FirstCopies(
 
     private bool IsOver(Wait wait, Instant now)
     {
-        // A node that stops hands its files over anyway, and its clients need their answers before it ends.
-        if (_isStalled || now >= wait.EndsAt || Node.IsStopping)
+        if (_isStalled || now >= wait.EndsAt)
         {
             return true;
         }

@@ -17,6 +17,8 @@ internal delegate void OrderSender(in EventOrder order, Action<EventReceipt, Eve
 internal sealed class LargeJobSender(
     NodeContext node, JobTable table, WorkerRegistry registry, JobMarker marker, FileStore? files, OrderSender send)
 {
+    public const string Leaving = "the agent is leaving, and takes no job that is large or has files";
+
     // The payloads that wait for the disk. More than the HTTP port reads at a time.
     private const int UnwrittenSizeMax = 16 * Limits.JobPayloadSizeMax;
 
@@ -168,10 +170,10 @@ internal sealed class LargeJobSender(
     {
         ByteString wireName = unsent.HasLargePayload ? order.WireName : WithFile(order.WireName, set.Id);
 
-        // The node has handed its files over during the write, and no member would fetch this one.
+        // No member fetches from a node that leaves.
         if (!node.IsAlive)
         {
-            rejection ??= new(EventRejectionKind.Overload, "the agent is leaving, and takes no large job");
+            rejection ??= new(EventRejectionKind.Overload, Leaving);
         }
 
         if (rejection is not null)

@@ -283,6 +283,25 @@ public sealed class JobFilesTests
 
     private static EventTarget With(SentFiles files, EventTarget target) => target.With(new EventFiles(files.Id));
 
+    [Fact]
+    public void A_leave_hands_over_the_files_of_a_late_job_and_refuses_the_next()
+    {
+        _mail.Form();
+        _mail.Worker.Handlers.Clear();
+        _mail.Worker.Agent!.Reload();
+        SentFiles files = Upload(3_000_000, 10);
+        SimAgent agent = _mail.Sender.Agent!;
+        agent.NoteEnding(leaves: true, retires: true);
+        Assert.Null(FinishSender());
+
+        SentJob job = _mail.Send(_mail.Order(With(files, Target(0))));
+        agent.Host.Leave(agent.Stop, retires: true);
+
+        Assert.Contains("is leaving", _mail.TrySend(_mail.Order(With(files, Target(0)))).Rejection!.Text);
+        _mail.Run(20);
+        AssertRunsWithFiles(job, files);
+    }
+
     private SentFiles SendWithoutWorker(out SentJob job)
     {
         _mail.Form();

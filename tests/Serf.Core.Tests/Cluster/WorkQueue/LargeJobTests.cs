@@ -193,6 +193,38 @@ public sealed class LargeJobTests
         Assert.Equal(orders.Count, _mail.Runs.Count);
     }
 
+    // The steps lead from the write of the payload, through that of the event, to the answer.
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(4)]
+    [InlineData(8)]
+    [InlineData(16)]
+    [InlineData(32)]
+    [InlineData(64)]
+    public void A_job_that_is_sent_just_before_its_node_leaves_is_refused_or_runs(int milliseconds)
+    {
+        _mail.Form();
+        SimAgent agent = _mail.Sender.Agent!;
+        _mail.Sender.IsRetired = true;
+        agent.NoteEnding(leaves: true, retires: true);
+        agent.Enter(node => node.FinishJobs(TimeSpan.FromSeconds(20), static _ => { }, _mail.Now, retires: true));
+        _mail.Run(5);
+        List<EventRejection?> answers = [];
+        List<EventOrder> orders = [.. Enumerable.Range(0, 8).Select(_ => Order(600_000, delay: 60))];
+
+        agent.Enter(node => orders.ForEach(
+            order => node.Send(order, (_, rejection) => answers.Add(rejection), _mail.Now)));
+        _mail.Run(milliseconds / 1000.0);
+        agent.Host.Leave(agent.Stop, retires: true);
+        _mail.Run(200);
+
+        Assert.Equal(orders.Count, answers.Count);
+        Assert.Equal(answers.Count(static rejection => rejection is null), _mail.Runs.Count);
+        Assert.All(answers.OfType<EventRejection>(), static one => Assert.Contains("is leaving", one.Text));
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
