@@ -45,6 +45,7 @@ internal sealed class RetrySchedule(JobSet delayed)
     {
         foreach (Entry entry in _added.Where(IsCurrent))
         {
+            entry.Job.ShrinkIfPaused();
             JobState state = entry.Job.State;
             long rest = Math.Clamp(state.RetryAt - wallTime, 0, state.BackoffSeconds * 1000L);
             _scheduled.Enqueue(entry, now + TimeSpan.FromMilliseconds(rest));

@@ -90,6 +90,24 @@ public sealed class JobMemoryTests
     }
 
     [Fact]
+    public void A_backlog_that_pauses_at_once_grows_by_little_more_than_its_states()
+    {
+        List<Job> jobs = [.. Enumerable.Range(0, Count).Select(_ => Add(_name, size: 60))];
+        long before = HeapSize.Of(_table);
+
+        foreach (Job job in jobs)
+        {
+            _table.SetState(job, JobMix.FailureAt(job.Id.Time, JobPhase.Waiting) with { BackoffSeconds = 3600 });
+            job.AskAt = Instant.Never;
+        }
+
+        _queue.Delayed.Retries.Schedule(wallTime: 0, Instant.LongAgo);
+
+        Assert.InRange((HeapSize.Of(_table) - before) / Count, 1, 125);
+        Assert.All(jobs, static job => Assert.True(job is { NeedsClaim: true, State.BackoffSeconds: 3600 }));
+    }
+
+    [Fact]
     public void Jobs_that_end_in_order_are_not_moved()
     {
         List<Job> jobs = [.. Enumerable.Range(0, Count).Select(_ => Add(_name, size: 60))];
