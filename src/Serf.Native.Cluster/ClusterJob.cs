@@ -57,6 +57,7 @@ public sealed class JobOptions
     /// <summary>
     /// The pauses between the retries of a job, which double from the first to the longest: one second to 100 days.
     /// With them, failures never pause the handler itself. Null for pauses from a second to a minute.
+    /// A handler without retries is refused with them.
     /// </summary>
     public (TimeSpan First, TimeSpan Max)? Backoff { get; set; }
 

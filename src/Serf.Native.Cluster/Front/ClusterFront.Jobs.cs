@@ -102,6 +102,11 @@ internal sealed partial class ClusterFront
             throw new ArgumentOutOfRangeException(nameof(options), $"The backoff needs {RetryBackoff.Rule}.");
         }
 
+        if (options is { Backoff: not null, Retries: 0 })
+        {
+            throw new ArgumentException("A backoff needs retries. Set Retries above 0.", nameof(options));
+        }
+
         return new()
         {
             Name = CallArguments.Name(queue),

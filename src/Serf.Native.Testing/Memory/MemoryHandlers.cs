@@ -56,6 +56,8 @@ internal sealed class MemoryHandlers
 
     public List<HandlerRule> ClientRules { get; private set; } = [];
 
+    public int RetryCount => Scheduler.Retries.Count;
+
     public HandlerMatcher Matcher { get; private set; } = new([], hasStore: true);
 
     public Instant NextDeadline { get; private set; } = Instant.Never;

@@ -51,6 +51,24 @@ public sealed class JobTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_backoff_needs_retries_of_the_handler_or_of_its_agent()
+    {
+        (_, ISerfCluster plain) = await StartAsync("a");
+        string config = Path.GetTempFileName();
+        await File.WriteAllTextAsync(config, """{"handler_retries": 3}""", TestContext.Current.CancellationToken);
+        (_, ISerfCluster retrying) = await StartAsync("b", "-config-file=" + config);
+        File.Delete(config);
+        JobOptions options = new() { Backoff = (TimeSpan.FromHours(2), TimeSpan.FromHours(6)) };
+
+        ClusterException refusal = await Assert.ThrowsAsync<ClusterException>(async () => await plain.HandleJobsAsync("q", _held.HandleAsync, options));
+
+        Assert.Contains("Set its retries", refusal.Message, StringComparison.Ordinal);
+        await retrying.HandleJobsAsync("q", _held.HandleAsync, options);
+        options.Retries = 0;
+        await Assert.ThrowsAsync<ArgumentException>(async () => await retrying.HandleJobsAsync("r", _held.HandleAsync, options));
+    }
+
+    [Fact]
     public async Task Each_job_runs_once_on_one_instance_within_its_concurrency()
     {
         (AgentProcess agent, ISerfCluster first) = await StartAsync("a");

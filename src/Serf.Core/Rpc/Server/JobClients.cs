@@ -12,6 +12,9 @@ internal interface IClientRules
 {
     List<HandlerRule> ClientRules { get; }
 
+    /// <summary>The retries of a handler that sets none.</summary>
+    int RetryCount { get; }
+
     /// <summary>Applies the configured handlers together with these.</summary>
     void SetClientRules(List<HandlerRule> rules);
 }
@@ -32,6 +35,11 @@ internal sealed class JobClients(
         if (!node.SharesWork)
         {
             return RpcNames.NoJobs + "it needs eager gossip, protocol version 3 and at most 507 bytes of tags";
+        }
+
+        if (options.Backoff is not null && (options.Retries ?? settings.RetryCount) == 0)
+        {
+            return "the handler has a backoff but no retries. Set its retries, or the agent's handler_retries";
         }
 
         int slotCount = options.Concurrency ?? 1;

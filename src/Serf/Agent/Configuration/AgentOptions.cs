@@ -398,6 +398,11 @@ internal sealed record AgentOptions
             };
         }
 
+        foreach (HandlerRule rule in EventHandlers)
+        {
+            CheckBackoff(rule);
+        }
+
         // See ClusterMember.SharesWork.
         if (Get(Settings.DisableEagerGossip))
         {
@@ -409,6 +414,25 @@ internal sealed record AgentOptions
         {
             throw new SerfException(
                 Start + "needs protocol version 3 or later and at most 507 bytes of tags");
+        }
+    }
+
+    private void CheckBackoff(HandlerRule rule)
+    {
+        if (rule.Options.Backoff is not { } backoff)
+        {
+            return;
+        }
+
+        // Equal rules make one handler, and the later one's options count.
+        HandlerRule? withRetries = EventHandlers.LastOrDefault(
+            other => other.Group == rule.Group && other.Filter == rule.Filter && other.Options.Retries is not null);
+        if ((withRetries?.Options.Retries ?? HandlerRetries.Count) == 0)
+        {
+            throw new SerfException($"Invalid event script: '{rule.Filter}' has backoff but no retries")
+            {
+                Hint = $"Write {rule.Filter},retries:20,backoff:{backoff}, or remove backoff",
+            };
         }
     }
 

@@ -35,6 +35,8 @@ internal sealed class LiveSettings(
     /// <summary>The clients that take jobs. A reload keeps them.</summary>
     public List<HandlerRule> ClientRules { get; private set; } = [];
 
+    public int RetryCount => _options.HandlerRetries.Count;
+
     /// <summary>The event handlers of applications. They take effect with the next change.</summary>
     public List<HandlerRule> ApplicationRules { get; set; } = [];
 
