@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
-using Serf.Simulation.Agents;
 using Serf.Simulation.Nodes;
 using Serf.Simulation.Reports;
 
@@ -20,8 +19,8 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
     // A mark that comes during a claim may come after its node has answered.
     private static readonly TimeSpan _claimTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>Their disks show which payloads are left.</summary>
-    public List<Machine> Machines { get; init; } = [];
+    /// <summary>Null if no job is large.</summary>
+    public PayloadChecker? Payloads { get; init; }
 
     private JobLinks Links => record.Links;
 
@@ -175,8 +174,9 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
                     : $"{job} of {job.Sender} has succeeded {successCount} times";
             }
 
-            // A sender without a store loses its whole backlog at once.
-            if (counts && (excuse != JobExcuses.UnrunWithoutStore || excusedSenders.Add(job.Sender)))
+            // A sender without a store, or with the only copies of its payloads, loses its whole backlog at once.
+            bool isForBacklog = excuse == JobExcuses.UnrunWithoutStore || excuse == JobExcuses.UnrunWithItsPayload;
+            if (counts && (!isForBacklog || excusedSenders.Add(job.Sender)))
             {
                 world.Report.Excuses.Use(excuse);
             }
@@ -199,7 +199,7 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
         end.News.Agent == agent ? end.News.At + _claimTime <= world.Now : record.Disks.MustHave(agent.Slot, end.News));
 
     private Excuse? ExcuseForPayload(SimJob job) =>
-        !isGentle && job.IsStrandedOn(Machines) ? JobExcuses.UnrunWithItsPayload : null;
+        !isGentle && Payloads?.MayBeStranded(job) == true ? JobExcuses.UnrunWithItsPayload : null;
 
     // A worker can also die, or seem to, after it has won the job and before its handler has it.
     private Excuse? ExcuseForGivingUp(SimJob job)

@@ -63,9 +63,10 @@ internal static class JobExcuses
     /// <summary>No machine that must have it on its disk runs any more.</summary>
     public static readonly Excuse UnrunWithItsMachines = new(nameof(UnrunWithItsMachines), Manual, Survival, Ends, 0.15);
 
-    /// <inheritdoc cref="SimJob.IsStrandedOn"/>
+    /// <inheritdoc cref="PayloadChecker.MayBeStranded"/>
     public static readonly Excuse UnrunWithItsPayload = new(
-        nameof(UnrunWithItsPayload), Protocol, "If no member is down and none has the payload, the job is failed at once", Ends, 0.15);
+        nameof(UnrunWithItsPayload), Manual, "If all of them are down, a large job waits for them, and fails once you remove them",
+        Ends, 0.005);
 
     /// <summary>Its sender keeps no jobs, for lack of a store, and no node that does has received it.</summary>
     public static readonly Excuse UnrunWithoutStore = new(

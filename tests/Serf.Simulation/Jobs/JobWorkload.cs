@@ -29,13 +29,16 @@ internal sealed class JobWorkload : Workload
         : base(cluster)
     {
         Record = new JobRecorder(cluster.World);
-        Checker = new JobChecker(cluster.World, Record, isGentle) { Machines = cluster.Machines };
+        Payloads = new PayloadChecker(cluster.World, Record, cluster.Machines);
+        Checker = new JobChecker(cluster.World, Record, isGentle) { Payloads = Payloads };
         DelayChecker = new DelayChecker(cluster, Record, Checker);
     }
 
     public JobRecorder Record { get; }
 
     public JobChecker Checker { get; }
+
+    public PayloadChecker Payloads { get; }
 
     public DelayChecker DelayChecker { get; }
 
@@ -140,14 +143,21 @@ internal sealed class JobWorkload : Workload
 
     public override void OnDiskFull(Machine machine) => Record.Disks.NoteFull(machine.Slot, machine.DiskFullUntil);
 
-    public override void OnSignal(SimAgent agent) => Record.NoteSignal(agent.Host);
+    public override void OnSignal(SimAgent agent)
+    {
+        Record.NoteSignal(agent.Host);
+        Payloads.NoteSignal(agent);
+    }
 
     public override void OnJobsFinished(SimAgent agent, Instant since) =>
         agent.Host.Require(Checker.End(agent.Host, since));
 
     // A stop without waiting abandons the running jobs, as a crash does.
-    public override void OnAgentEnding(SimAgent agent, bool isPowerLost) =>
+    public override void OnAgentEnding(SimAgent agent, bool isPowerLost)
+    {
         Record.NoteEnd(agent.Host, isKilled: agent.IsKilled || !agent.IsEnding);
+        Payloads.NoteEnd(agent);
+    }
 
     public override void OnEvent(SimAgent agent, UserEvent userEvent, bool isMerging)
     {

@@ -311,7 +311,7 @@ internal sealed class JobWorld
 
         foreach (JobInfo waiting in agent.Host.Serf.Jobs.List(ByteString.FromText(SimJob.Name), JobPhase.Waiting, int.MaxValue))
         {
-            if (Record.Find(waiting.Event).IsStrandedOn(_cluster.Machines))
+            if (_jobs.Payloads.MayBeStranded(Record.Find(waiting.Event)))
             {
                 agent.Enter(node => node.Jobs.Cancel(waiting.Id, _world.Now));
             }

@@ -90,19 +90,6 @@ internal sealed class SimJob(int number, int payload, JobLife sender, Instant se
 
     string ISentEvent.Name => Name;
 
-    /// <summary>Only machines that are down have its large payload, or have dropped it after its success.</summary>
-    public bool IsStrandedOn(List<Machine> machines)
-    {
-        if (Size == 0)
-        {
-            return false;
-        }
-
-        List<Machine> holders = machines.FindAll(machine => machine.Files.HasPayload(Payload));
-        bool hasSucceeded = Turns.Exists(static turn => turn is { IsDone: true, HasFailed: false });
-        return (holders.Count > 0 || hasSucceeded) && holders.TrueForAll(static holder => holder.Agent is null);
-    }
-
     public bool IsFor(Machine machine) => true;
 
     public override string ToString() => $"item {Number}";
