@@ -32,6 +32,8 @@ internal enum HttpRight : byte
 /// <param name="response">Returns null if it has answered, or will answer.</param>
 internal sealed class HttpRoute(string line, HttpRight right, Func<HttpRequest, HttpError?> response)
 {
+    public const string UnwantedBody = "this takes no body: parameters belong in the address";
+
     private readonly byte[] _path = Encoding.ASCII.GetBytes(line[line.IndexOf('/')..]);
     private readonly bool _isPost = line.StartsWith("POST", StringComparison.Ordinal);
 
@@ -86,6 +88,6 @@ internal sealed class HttpRoute(string line, HttpRight right, Func<HttpRequest, 
 
     // Parameters in the body would be silently ignored.
     private HttpError? CheckBody(int size) => _isPost && !TakesBody && size > 0
-        ? new HttpError(400, "this takes no body: parameters belong in the address")
+        ? new HttpError(400, UnwantedBody)
         : null;
 }

@@ -75,11 +75,14 @@ internal sealed class HttpRouter(
         return route.CheckMethod(head) ?? (head.IsOptions ? null : gate.CheckRight(caller, route, head.Authorization));
     }
 
+    /// <summary>Other requests may come from anybody, so they get none of the room for large bodies.</summary>
+    public bool TakesBody(in HttpHead head) => !head.IsOptions && Find(head.Path, out _) is { TakesBody: true };
+
     /// <summary>How long a request will follow the runs of an event; zero if it will not.</summary>
     public TimeSpan WaitOf(in HttpHead head)
     {
         TimeSpan wait = TimeSpan.Zero;
-        if (!head.Query.IsEmpty && Find(head.Path, out _) is { FollowsRuns: true }
+        if (!head.IsOptions && !head.Query.IsEmpty && Find(head.Path, out _) is { FollowsRuns: true }
             && HttpParameters.Read(head.Query, out HttpParameters parameters) is null)
         {
             // The route refuses a wrong value.

@@ -423,7 +423,14 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
         }
 
         bool isWhole = _chunks?.IsWhole ?? _input.Length >= head.Size + head.BodySize;
-        if (!isWhole && (_chunks?.Size ?? head.BodySize) > HttpRoom.SmallBodySizeMax)
+        bool isLarge = (_chunks?.Size ?? head.BodySize) > HttpRoom.SmallBodySizeMax;
+        if (isLarge && !site.TakesBody(head))
+        {
+            RejectAndClose(new HttpError(400, HttpRoute.UnwantedBody));
+            return false;
+        }
+
+        if (isLarge && !isWhole)
         {
             _turn.AskForBody(head.IsChunked ? HttpHead.BodySizeMax : head.BodySize);
         }

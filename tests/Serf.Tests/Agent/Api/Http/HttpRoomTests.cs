@@ -35,6 +35,27 @@ public sealed class HttpRoomTests
         Assert.StartsWith("HTTP/1.1 200 ", late.Answer, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("GET /healthz HTTP/1.1\r\nHost: web1\r\nContent-Length: 1048576\r\n\r\n")]
+    [InlineData("OPTIONS /v1/event/a HTTP/1.1\r\nHost: web1\r\nContent-Length: 1048576\r\n\r\n")]
+    public void A_large_body_that_no_route_uses_is_refused_and_takes_no_memory(string request)
+    {
+        List<Client> others = Open(request, 2 * HttpRoom.BodyTotalSizeMax / HttpHead.BodySizeMax);
+
+        Assert.All(others, static other => Assert.Matches("(?s)^HTTP/1.1 400 .*takes no body", other.Answer));
+        Assert.True(Open(Large, 1)[0].Session.WantsInput);
+    }
+
+    [Fact]
+    public void Asking_for_the_methods_takes_no_wait()
+    {
+        Open("OPTIONS /v1/event/a?wait=1h HTTP/1.1\r\nHost: web1\r\nContent-Length: 5\r\n\r\n", HttpRoom.WaitCountMax);
+
+        Open(Wait, 1);
+
+        Assert.Equal(1, SentCount);
+    }
+
     [Fact]
     public void Further_waits_take_their_turns_in_order_and_send_nothing_before()
     {
