@@ -37,6 +37,21 @@ public sealed class LargeJobTests : BlackboxTest
     }
 
     [Fact]
+    public void No_line_overtakes_one_that_is_just_too_large_for_its_event()
+    {
+        Agent agent = Start("a", Store("a"), $"-event-handler=one:hooks=echo $SERF_USER_LTIME $(head -c 2) >>{PathOf("runs")}");
+        string[] numbers = [.. Enumerable.Range(10, 12).Select(static number => $"{number}")];
+        string input = Write("lines", string.Concat(numbers.Select(static (number, index) => number.PadRight(index % 2 * 9196, 'x') + "\n")));
+
+        CliResult sent = Shell($"\"$0\" event -rpc-addr={agent.Rpc} -stdin hooks <{input}");
+
+        Assert.True(sent.ExitCode == 0, $"{sent}");
+        Eventually.True("all have run", _patience, () => File.Exists(PathOf("runs")) && File.ReadAllLines(PathOf("runs")).Length == numbers.Length);
+        Assert.Equal(numbers, File.ReadAllLines(PathOf("runs")).Select(static line => line.Split(' '))
+            .OrderBy(static words => words[0].PadLeft(20), StringComparer.Ordinal).Select(static words => words[1]));
+    }
+
+    [Fact]
     public void A_signature_covers_a_large_payload()
     {
         string key = CliResult.Of(Binaries.Ours, "keygen", $"-sign={PathOf("key")}").Output.Trim();
