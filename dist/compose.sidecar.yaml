@@ -53,7 +53,8 @@ services:
       CALL_APP: |
         until timeout 3 wget -q -O /dev/null http://app:8081/ready 2>/dev/null; do sleep 1; done
         exec 3>&1
-        head=$$(wget -S -q -O - --post-data="$$(cat)" "http://app:8081/cgi-bin/$$SERF_USER_EVENT?$$SERF_EVENT_ID" 2>&1 >&3) ||
+        head=$$(printf %s "$$(cat)" |
+          wget -S -q -O - --post-file=/dev/stdin "http://app:8081/cgi-bin/$$SERF_USER_EVENT?$$SERF_EVENT_ID" 2>&1 >&3) ||
           { echo "$$head" | tail -n 1; exit 1; }
         ! echo "$$head" | grep '^ *HTTP/[0-9.]* 3'
     volumes: ["sidecar:/data"]

@@ -81,7 +81,8 @@ spec:
               value: |
                 payload=`cat`
                 exec 3>&1
-                head=`wget -S -q -O - --post-data="$payload" "http://127.0.0.1:8081/cgi-bin/$SERF_USER_EVENT?$SERF_EVENT_ID" 2>&1 >&3` ||
+                head=`printf %s "$payload" |
+                  wget -S -q -O - --post-file=/dev/stdin "http://127.0.0.1:8081/cgi-bin/$SERF_USER_EVENT?$SERF_EVENT_ID" 2>&1 >&3` ||
                   { echo "$head" | tail -n 1; exit 1; }
                 ! echo "$head" | grep '^ *HTTP/[0-9.]* 3'
             # A new pod gets the kept configuration before its application listens.
