@@ -429,10 +429,8 @@ internal sealed record AgentOptions
             other => other.Group == rule.Group && other.Filter == rule.Filter && other.Options.Retries is not null);
         if ((withRetries?.Options.Retries ?? HandlerRetries.Count) == 0)
         {
-            throw new SerfException($"Invalid event script: '{rule.Filter}' has backoff but no retries")
-            {
-                Hint = $"Write {rule.Filter},retries:20,backoff:{backoff}, or remove backoff",
-            };
+            throw new SerfException($"Invalid event script: '{rule.Filter}' has backoff but no retries. "
+                + $"Write {rule.Filter},retries:20,backoff:{backoff}, or remove backoff");
         }
     }
 

@@ -21,7 +21,7 @@ public sealed class BackoffOptionTests : IDisposable
         SerfException error = Assert.Throws<SerfException>(() => Load(settings));
 
         Assert.Contains("'one:hooks' has backoff but no retries", error.Message, StringComparison.Ordinal);
-        Assert.Contains("one:hooks,retries:20,backoff:10s-6h", error.Hint, StringComparison.Ordinal);
+        Assert.Contains("one:hooks,retries:20,backoff:10s-6h", error.Message, StringComparison.Ordinal);
     }
 
     [Theory]
