@@ -238,7 +238,7 @@ internal abstract class Command(FlagSet flags)
         }
 
         return FirstArgument is { } first
-            ? stray.OfDash() ?? stray.OfFlags(Name, first, TakesPayload)
+            ? stray.OfDash() ?? stray.OfDash(1) ?? stray.OfFlags(Name, first, TakesPayload)
             : stray.OfArguments(HidesStrayWord);
     }
 }

@@ -84,6 +84,7 @@ public sealed class RepeatTests : InviteTest
         Succeed(web1.Init("-remove-handler=user:start,user:stop"));
 
         Assert.Equal(["user:deploy=true", "query:load=w", "user:own=true"], SettingsOf(web1)["event_handlers"].Deserialize<string[]>()!);
+        Fail(web1.Init("-tag=zone=a", "-tag="), "omits some", "Nothing was changed");
         CliResult replaced = web1.Init("-event-handler=", "-event-handler=query:load=w", "-tag=", "-tag=zone=a");
         Assert.Contains(
             "Removed the handler \"user:deploy=true\".\nRemoved the tag \"role\".\n", Succeed(replaced), StringComparison.Ordinal);

@@ -81,6 +81,7 @@ public sealed class StrayWordTests : IDisposable
     [InlineData("members|-detailed|false", "Write -detailed=false\n")]
     [InlineData("members|-detailed|true|-status=failed", "Write -detailed=true\n")]
     [InlineData("members|\u2013rpc-auth=hunter2", "Write -rpc-auth=")]
+    [InlineData("event|mail|\u2013delay=2h", "Write -delay=")]
     [InlineData("members|-rpc-auth=|hunter2", "is not a flag")]
     [InlineData("members||-status=failed", "Is a variable empty?")]
     [InlineData("members|--|-status=failed", "Remove the --")]

@@ -41,17 +41,20 @@ internal sealed class StrayWords(FlagSet flags, string[] words)
         && flags.Arguments is [string first, ..] && GoDuration.TryParse(first, out TimeSpan _, out string? _);
 
     /// <summary>For any command with arguments. A word processor replaces a hyphen with a dash.</summary>
-    /// <returns>The error; null unless the first argument is such a flag.</returns>
-    public string? OfDash()
+    /// <param name="index">The argument to look at.</param>
+    /// <returns>The error; null unless that argument is such a flag.</returns>
+    public string? OfDash(int index = 0)
     {
-        if (flags.HasSeparator || flags.Arguments is not [['\u2013' or '\u2014', .. string rest], ..]
+        string[] arguments = [.. flags.Arguments];
+        if (flags.HasSeparator || index >= arguments.Length
+            || arguments[index] is not ['\u2013' or '\u2014', .. string rest]
             || !flags.Names.Contains(rest.Split('=')[0]))
         {
             return null;
         }
 
         string flag = rest.Contains('=', StringComparison.Ordinal) ? rest.Split('=')[0] + "=..." : rest;
-        return $"{GoText.Quote(flags.Arguments[0][0] + flag)} begins with a dash, and is not a flag. Write -{flag}";
+        return $"{GoText.Quote(arguments[index][0] + flag)} begins with a dash, and is not a flag. Write -{flag}";
     }
 
     /// <summary>For a command that takes no arguments.</summary>

@@ -124,22 +124,25 @@ internal sealed class SetupFlags(FlagSet flags)
         }
     }
 
-    /// <summary>A list replaces all earlier values, which is easily taken for adding.</summary>
+    /// <summary>
+    /// A list replaces all earlier values, which is easily taken for adding. An empty value that does not come first is
+    /// rather a variable that is not set.
+    /// </summary>
     /// <param name="before">The settings of the setup's file.</param>
-    /// <exception cref="SerfException">A list without an empty value omits a tag or a handler.</exception>
+    /// <exception cref="SerfException">A list omits a tag or a handler, and its first value is not empty.</exception>
     public void CheckLists(AgentConfig before)
     {
-        if (_handlers.IsSet && !_handlers.Value.Contains(""))
+        if (_handlers.IsSet && _handlers.Value is not ["", ..])
         {
             ScriptEdits.ThrowIfOmitted(before.Get(Settings.EventHandlers), _handlers.Value);
         }
 
-        if (_workers.IsSet && !_workers.Value.Contains(""))
+        if (_workers.IsSet && _workers.Value is not ["", ..])
         {
             WorkerEdits.ThrowIfOmitted(before.Get(Settings.EventWorkers), _workers.Value);
         }
 
-        if (!_tags.IsSet || _tags.Value.Contains(""))
+        if (!_tags.IsSet || _tags.Value is ["", ..])
         {
             return;
         }
