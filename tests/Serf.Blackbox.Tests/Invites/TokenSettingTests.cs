@@ -128,6 +128,21 @@ public sealed class TokenSettingTests : InviteTest
     }
 
     [Fact]
+    public void A_name_that_the_inviter_closes_needs_a_signature_here_too()
+    {
+        Machine web = WithSigner();
+        SerfProcess agent = Container(new() { ["SERF_JOIN_TOKEN"] = web.Invite() }, "-event-handler=user=true");
+        web.AwaitAlive(2);
+        web.Run("event", "-wait", "-node=app", "mail");
+
+        Machine.Succeed(web.Init("-require-signed=mail"));
+        agent.WaitForOutput("Reload complete", Machine.Patience);
+
+        Machine.Fail(web.Cli("event", "-wait", "-node=app", "mail"), "sign");
+        web.Run("event", Sign, "-wait", "-node=app", "mail");
+    }
+
+    [Fact]
     public void An_agent_does_not_start_with_a_token_that_is_empty_damaged_or_used()
     {
         Machine web = First();

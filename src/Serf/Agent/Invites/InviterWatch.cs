@@ -14,7 +14,7 @@ using Serf.Primitives.Text;
 namespace Serf.Agent.Invites;
 
 /// <summary>
-/// Removes a key that <c>join_token</c> has inherited once the inviter no longer lists it
+/// Removes a key or an open name that <c>join_token</c> has inherited once the inviter no longer lists it
 /// (<c>docs/protocol/invites.md#tokens-in-settings</c>). It adds none, because any member could forge what the inviter
 /// announces. Node thread.
 /// </summary>
@@ -63,7 +63,7 @@ internal sealed class InviterWatch(string path, AgentConfig sent, SerfNode node,
 
         if (AtomicFile.Error(path, AtomicFile.WriteOrErrno(path, ByteText.ToBytes(sent.ToFile()))) is { } error)
         {
-            log.Write(LogLevel.Err, "agent: A removed signer still counts on this node: " + error);
+            log.Write(LogLevel.Err, "agent: A right that the inviter has removed still counts here: " + error);
             NextDeadline = now + _retryInterval;
             return;
         }
@@ -76,14 +76,32 @@ internal sealed class InviterWatch(string path, AgentConfig sent, SerfNode node,
     private static bool IsListed(Signer signer, List<Signer> hints) =>
         hints.Exists(hint => signer.Key.Span.StartsWith(hint.Key.Span));
 
+    private static bool IsProtectedBy(SortedDictionary<string, List<string>> entries, string wider, string name) =>
+        Signers.Matches(wider, name) && entries.TryGetValue(wider, out List<string>? texts) && !Signers.IsOpen(texts);
+
     private void RemoveUnlisted(Signers listed)
     {
-        foreach ((string name, List<string> texts) in sent.Get(Settings.Signers))
+        SortedDictionary<string, List<string>> entries = sent.Get(Settings.Signers);
+        List<string> names = [.. entries.Keys];
+        foreach (string name in names)
         {
             // A name that the inviter has opened stays closed here.
             if (listed.Of(ByteString.FromText(name)) is not { } hints)
             {
                 continue;
+            }
+
+            List<string> texts = entries[name];
+            if (texts.Remove(Signers.Unsigned))
+            {
+                _isUnsaved = true;
+                log.Write(LogLevel.Info, $"agent: The inviter now needs a signature for {GoText.Quote(name)}");
+
+                // A wider entry has the signers. Without one, the empty list must stay, or the name would be open.
+                if (texts.Count == 0 && names.Exists(wider => wider != name && IsProtectedBy(entries, wider, name)))
+                {
+                    entries.Remove(name);
+                }
             }
 
             foreach (string text in texts.ToArray())
