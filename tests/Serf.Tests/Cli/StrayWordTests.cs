@@ -85,6 +85,8 @@ public sealed class StrayWordTests : IDisposable
     [InlineData("members|-rpc-auth=|hunter2", "is not a flag")]
     [InlineData("members||-status=failed", "Is a variable empty?")]
     [InlineData("members|--|-status=failed", "Remove the --")]
+    [InlineData("tags|role=web", "Write -set=role=web")]
+    [InlineData("keys|-list|-force", "-force needs -rotate")]
     [InlineData("keygen|hunter2", "takes no arguments")]
     public void The_error_is_short_and_has_the_correction_but_no_secret(string line, string correction)
     {

@@ -100,6 +100,11 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse("-allow needs -rotate.");
         }
 
+        if (_force.Value && !_rotate.Value)
+        {
+            throw new CommandException("-force needs -rotate");
+        }
+
         bool isJson = IsJson(_format);
         if (_rotate.Value)
         {

@@ -140,6 +140,11 @@ internal sealed class StrayWords(FlagSet flags, string[] words)
             return $". Write -status={word}";
         }
 
+        if (LastFlag.Length == 0 && flags.Names.Contains("set") && word.Contains('=', StringComparison.Ordinal))
+        {
+            return $". Write -set={ShellWord.Of(word)}";
+        }
+
         if (flags.IsList(LastFlag))
         {
             return $". For another value, repeat the flag: -{LastFlag}={ShellWord.Of(word)}. Quote a value with spaces";
