@@ -34,6 +34,11 @@ public sealed class DeployWorldTests
 
     [Fact]
     [Trait("Category", "Long")]
+    public void A_second_handler_does_not_lengthen_the_pause_before_a_retry() =>
+        Assert.Null(new DeployWorld(720_291, [], new()).Run());
+
+    [Fact]
+    [Trait("Category", "Long")]
     public void Deploys_take_turns_and_rollbacks_pass_sick_servers()
     {
         SortedDictionary<string, int> sights = [];

@@ -60,6 +60,13 @@ internal sealed class CatchUpRequest(KeptEntry entry, KeptFetch fetch)
         Stage = CatchUpStage.Idle;
     }
 
+    /// <summary>A further run of the last try has ended. The pause begins again, and does not grow.</summary>
+    public void EndAgain(bool hasFailed, Instant now)
+    {
+        _count = Math.Max(_count - 1, 0);
+        End(hasFailed, now);
+    }
+
     /// <summary>The next try needs no pause.</summary>
     public void Abandon()
     {
