@@ -111,6 +111,13 @@ internal sealed class ByteBuffer : IDisposable
     private void Grow(int size)
     {
         long wanted = Math.Max((long)Length + size, 2L * Length);
+
+        // Doubling must not pass over the largest arrays that are reused.
+        if ((long)Length + size <= LargeArrays.Size)
+        {
+            wanted = Math.Min(wanted, LargeArrays.Size);
+        }
+
         int rented = (int)Math.Min(wanted, Array.MaxLength);
         byte[] larger = rented <= PooledBufferSizeMax ? ArrayPool<byte>.Shared.Rent(rented)
             : rented <= LargeArrays.Size ? LargeArrays.Rent()

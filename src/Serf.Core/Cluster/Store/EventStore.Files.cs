@@ -276,7 +276,7 @@ internal sealed partial class EventStore
         // The identities come first: they are valid for both forms.
         string? error = StoreIndex.Replace(_directory, open.First, ids, packed)
             ?? _directory.Replace(packed.File, _output.Written);
-        _output.Dispose();
+        _output.Clear();
         if (error is not null)
         {
             _log.Write(LogLevel.Warn, $"serf: Event store: {error}");

@@ -39,13 +39,6 @@ internal sealed partial class EventStore
             _ = WriteOutput();
         }
 
-        if (!isBusy)
-        {
-            // A burst has made them large.
-            _output.Dispose();
-            _written.TrimExcess();
-        }
-
         _hasFinished = false;
         bool mayPackMore = isBusy || PackNext();
         if (!mayPackMore)
@@ -54,6 +47,13 @@ internal sealed partial class EventStore
         }
 
         DropExcess(now, mayCompact);
+        if (!mayPackMore)
+        {
+            // A burst has made them large. Until its files are packed, each would need new memory.
+            _output.Dispose();
+            _written.TrimExcess();
+        }
+
         return mayPackMore;
     }
 

@@ -17,21 +17,34 @@ internal sealed class UnsyncedRecords
 
     public void Add(ReadOnlySpan<byte> records)
     {
-        if (_pieces.Count == 0 || _pieces[^1].Length + records.Length > LargeArrays.Size)
-        {
-            _pieces.Add(new ByteBuffer());
-        }
-
-        _pieces[^1].Write(records);
         Length += records.Length;
+        while (!records.IsEmpty)
+        {
+            if (_pieces.Count == 0 || _pieces[^1].Length == LargeArrays.Size)
+            {
+                _pieces.Add(new ByteBuffer());
+            }
+
+            ByteBuffer last = _pieces[^1];
+            int size = Math.Min(records.Length, LargeArrays.Size - last.Length);
+            last.Write(records[..size]);
+            records = records[size..];
+        }
     }
 
     /// <summary>Undoes the last <see cref="Add"/>.</summary>
     /// <param name="size">The bytes that it has added.</param>
     public void RemoveLast(int size)
     {
-        _pieces[^1].Truncate(_pieces[^1].Length - size);
         Length -= size;
+        while (size > _pieces[^1].Length)
+        {
+            size -= _pieces[^1].Length;
+            _pieces[^1].Dispose();
+            _pieces.RemoveAt(_pieces.Count - 1);
+        }
+
+        _pieces[^1].Truncate(_pieces[^1].Length - size);
     }
 
     public void CopyTo(ByteBuffer output) => _pieces.ForEach(piece => output.Write(piece.Written));
