@@ -174,10 +174,14 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
                     : $"{job} of {job.Sender} has succeeded {successCount} times";
             }
 
-            // A sender without a store, or with the only copies of its payloads, loses its whole backlog at once.
-            bool isForBacklog = excuse == JobExcuses.UnrunWithoutStore || excuse == JobExcuses.UnrunWithItsPayload;
-            if (counts && (!isForBacklog || excusedSenders.Add(job.Sender)))
+            if (counts && excuse == JobExcuses.UnrunWithItsPayload)
             {
+                // The last holders take the payloads of many jobs with them.
+                world.Report.Excuses.UseFor(excuse, this);
+            }
+            else if (counts && (excuse != JobExcuses.UnrunWithoutStore || excusedSenders.Add(job.Sender)))
+            {
+                // A sender without a store loses its whole backlog at once.
                 world.Report.Excuses.Use(excuse);
             }
         }

@@ -66,7 +66,7 @@ internal static class JobExcuses
     /// <inheritdoc cref="PayloadChecker.MayBeStranded"/>
     public static readonly Excuse UnrunWithItsPayload = new(
         nameof(UnrunWithItsPayload), Manual, "If all of them are down, a large job waits for them, and fails once you remove them",
-        Ends, 0.005);
+        Ends, 0.015);
 
     /// <summary>Its sender keeps no jobs, for lack of a store, and no node that does has received it.</summary>
     public static readonly Excuse UnrunWithoutStore = new(
