@@ -15,6 +15,9 @@ namespace Serf.Cluster.WorkQueue;
 /// <param name="room">The bytes of jobs beyond which senders are refused.</param>
 internal sealed partial class JobTable(long room)
 {
+    // So many jobs in long pauses always keep their reasons.
+    private const int ReasonCountMin = 4096;
+
     private readonly JobSet _jobs = [];
     private readonly Dictionary<ByteString, JobQueue> _byName = new(ByteString.Comparer);
     private KeyIndex? _keys;
@@ -191,6 +194,12 @@ internal sealed partial class JobTable(long room)
 
     public void SetState(Job job, JobState state)
     {
+        // A backlog that was accepted before it paused is larger than any that senders would fill with paused jobs.
+        if (state.HasBackoff && BackoffCount >= ReasonCountMin && TakenRoom > room * 3 / 2)
+        {
+            state = job.Queue.Failures.WithoutOwnReason(state);
+        }
+
         bool moves = (state.Phase == JobPhase.Failed) != (job.State.Phase == JobPhase.Failed);
         moves |= state.HasBackoff || (job.Queue.Delayed.Contains(job) && !DelayedJobs.MayHave(job, state));
         Count(job, isAdded: false, moves);

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Primitives;
 
 namespace Serf.Cluster.WorkQueue;
 
@@ -11,7 +12,23 @@ internal sealed class RecentFailures
 {
     private const int CountMax = 16;
 
+    private static readonly ByteString _unkept =
+        ByteString.FromText("too many jobs pause to keep each reason: see the worker's log");
+
     private readonly List<JobState> _states = [];
+
+    /// <returns>The state, but without its reason unless a recent failure has the same.</returns>
+    public JobState WithoutOwnReason(JobState state)
+    {
+        if (_states.Exists(known => known.Reason == state.Reason))
+        {
+            return state;
+        }
+
+        // The next job with this reason keeps it.
+        _ = Share(state);
+        return state with { Reason = _unkept };
+    }
 
     /// <returns>A state with the same content.</returns>
     public JobState Share(JobState state)

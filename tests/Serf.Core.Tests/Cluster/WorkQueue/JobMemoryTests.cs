@@ -107,6 +107,30 @@ public sealed class JobMemoryTests
         Assert.All(jobs, static job => Assert.True(job is { NeedsClaim: true, State.BackoffSeconds: 3600 }));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_full_backlog_that_pauses_keeps_few_reasons_unless_they_are_equal(bool areEqual)
+    {
+        List<Job> jobs = [];
+        while (_table.HasRoomFor(_queue, _table.Room, isDelayed: false))
+        {
+            jobs.Add(Add(_name, size: 60));
+        }
+
+        long before = HeapSize.Of(_table);
+
+        foreach (Job job in jobs)
+        {
+            ByteString reason = ByteString.FromText($"error 503 from customer {(areEqual ? 0 : job.Id.Time)}".PadRight(100));
+            _table.SetState(job, JobMix.FailureAt(job.Id.Time, JobPhase.Waiting) with { BackoffSeconds = 3600, Reason = reason });
+        }
+
+        Assert.InRange((HeapSize.Of(_table) - before) / jobs.Count, 1, 140);
+        Assert.StartsWith("error 503", $"{jobs[0].State.Reason}", StringComparison.Ordinal);
+        Assert.StartsWith(areEqual ? "error 503" : "too many jobs pause", $"{jobs[^1].State.Reason}", StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Jobs_that_end_in_order_are_not_moved()
     {
