@@ -32,6 +32,9 @@ internal sealed partial class SerfNode
         return missesStore || HasLostStore() || HasUnseenStore(now);
     }
 
+    /// <inheritdoc cref="Cluster.WorkQueue.JobDeposits.Concerns"/>
+    public bool NeedsOtherStore(ByteString wireName) => _deposits.Concerns(wireName.Span);
+
     /// <summary>After <see cref="FinishJobs"/>, tells what is lost if this node's data goes.</summary>
     /// <returns>Null if members have all of it, or if the node is not expected to lose its data.</returns>
     public string? StrandedWork(Instant now)
@@ -68,6 +71,8 @@ internal sealed partial class SerfNode
         UserEvent unsent = new(0, order.WireName, null, coalesce: false);
         return unsent.Files is not null && (!order.Key.IsEmpty || ((IPartObserver)this).IsJob(unsent));
     }
+
+    private bool ReachesStore(Instant now) => Health.HasOtherWorkingStore && !HoldsOnlyCopy(now);
 
     // A job would go with this node, whereas its sender can keep it, or take it to another agent.
     private EventRejection? RejectionOfOnlyCopy(ReadOnlySpan<byte> wireName)

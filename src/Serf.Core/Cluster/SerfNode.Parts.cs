@@ -46,7 +46,8 @@ internal sealed partial class SerfNode : IPartObserver
     }
 
     EventRejection? IPartObserver.RejectionOf(ReadOnlySpan<byte> wireName, byte[]? payload) =>
-        RejectionOfKept(wireName, payload) ?? _workQueue.RejectionOf(wireName) ?? RejectionOfOnlyCopy(wireName);
+        RejectionOfKept(wireName, payload) ?? _workQueue.RejectionOf(wireName) ?? RejectionOfOnlyCopy(wireName)
+        ?? _deposits.RejectionOf(wireName);
 
     bool IPartObserver.HasOtherWorkingStore => Health.HasOtherWorkingStore;
 

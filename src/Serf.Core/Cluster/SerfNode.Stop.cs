@@ -15,6 +15,7 @@ internal sealed partial class SerfNode
     {
         _signedSender.Close(now);
         _largeJobs.FirstCopies.Close();
+        _deposits.Close();
         if (_events.Stored is { } stored)
         {
             _delayedSender.Close(now);

@@ -209,9 +209,14 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
             return true;
         }
 
+        ByteString name = outgoing.Target?.AddTo(outgoing.Name) ?? outgoing.Name;
+        if (Runner.Node.NeedsOtherStore(name))
+        {
+            return TryPublishJob(call, outgoing, name, now);
+        }
+
         // Without an event store, the result comes at once.
         EventRejection? rejection = null;
-        ByteString name = outgoing.Target?.AddTo(outgoing.Name) ?? outgoing.Name;
         Runner.Node.SendUserEvent(
             name.Span, outgoing.Payload, outgoing.Coalesce, lifetime: 0, (_, result) => rejection = result, now);
         if (rejection is { Kind: EventRejectionKind.Overload })
@@ -230,6 +235,36 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
         }
 
         return true;
+    }
+
+    // The name is a queue, so the result comes when a member has stored the event.
+    private bool TryPublishJob(Call call, OutgoingEvent outgoing, ByteString wireName, Instant now)
+    {
+        bool hasReturned = false;
+        bool isFull = false;
+        Runner.Node.Send(new EventOrder(wireName, outgoing.Payload, outgoing.Coalesce), OnCompleted, now);
+        hasReturned = true;
+        return !isFull;
+
+        void OnCompleted(EventReceipt receipt, EventRejection? rejection)
+        {
+            if (rejection is null)
+            {
+                OnPublished(outgoing, failure => call.End(failure));
+            }
+            else if (rejection.Kind == EventRejectionKind.Overload && !hasReturned)
+            {
+                isFull = true;
+            }
+            else if (rejection.Kind == EventRejectionKind.Invalid)
+            {
+                call.End(ClusterErrors.Invalid(outgoing, rejection.Text));
+            }
+            else
+            {
+                call.End(new ClusterException(ClusterError.Rejected, "The job is not confirmed: " + rejection.Text));
+            }
+        }
     }
 
     private bool TryQuery(Call call, QueryParameters query, QuerySink sink, Instant now)

@@ -1,6 +1,7 @@
 using System;
 using System.IO;
 using System.Text.Json.Nodes;
+using System.Threading;
 using Serf.Blackbox.Harness;
 using Xunit;
 
@@ -17,7 +18,17 @@ public sealed class AcceptedJobTests : BlackboxTest
         Agent agent = StartStoring("n1", $"-event-worker=one:mail,fatal:65=sh {worker}");
         string send = $"seq {Count} | '{agent.Binary}' event -rpc-addr={agent.Rpc} -stdin mail";
         Assert.Equal(0, CliResult.Of("sh", "-c", send).ExitCode);
-        Eventually.True("all have failed", Eventually.Patience, () => FailedCount(agent) == Count);
+
+        // The time depends on the machine's load, so only a standstill is a failure. Each look starts a process.
+        for (int failed = 0; failed < Count;)
+        {
+            int before = failed;
+            Eventually.True(
+                $"more than {before} have failed", Eventually.Patience, () => (failed = FailedCount(agent)) > before);
+            Thread.Sleep(500);
+        }
+
+        Assert.Equal(Count, FailedCount(agent));
 
         Assert.StartsWith($"Retried {Count} jobs", agent.Run("queue", "-retry-failed", "mail"), StringComparison.Ordinal);
     }
@@ -56,6 +67,28 @@ public sealed class AcceptedJobTests : BlackboxTest
 
         Assert.Equal(1, app.Process.WaitForExit());
         Assert.Contains("stores 1 job of this ephemeral node", app.Process.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_agent_without_a_store_confirms_a_job_only_when_a_member_has_it()
+    {
+        Agent server = StartStoring("server");
+        string address = NextAddress();
+        string[] flags = [HttpPort.Flag(address), "-event-store=off", $"-join={server.Gossip}"];
+        Agent app = Keep(new Agent(Binaries.Ours, "app", address, flags)).Started();
+        using HttpPort http = new(address);
+        server.Run("queue", "-create", "mail");
+        Eventually.True("the queue is known", Eventually.Patience, () => app.Cli("queue", "mail").ExitCode == 0);
+        Assert.Equal(200, http.Post("/v1/event/mail", "stored").Status);
+
+        server.Process.Send(Signal.Stop);
+        Assert.Equal(424, http.Post("/v1/event/mail", "unknown").Status);
+        server.Process.Send(Signal.Kill);
+        app.AwaitStatuses("app=alive server=failed");
+
+        Assert.Equal(503, http.Post("/v1/event/mail", "refused").Status);
+        Assert.Equal(1, app.Cli("event", "mail", "refused").ExitCode);
+        Assert.Equal(200, http.Post("/v1/event/news", "").Status);
     }
 
     private static int FailedCount(Agent agent) =>

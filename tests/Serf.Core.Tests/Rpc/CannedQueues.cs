@@ -48,6 +48,8 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
 
     public List<ByteString> FailedMembers { get; } = [];
 
+    public RemovalScope? LastScope { get; private set; }
+
     public string Pause { get; set; } = "";
 
     public string PauseOf(Instant now) => Pause;
@@ -117,8 +119,9 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
         calls.Add($"draining {isDraining}");
     }
 
-    public void Confirm(Action<string?> ended, Instant now)
+    public void Confirm(Action<string?> ended, Instant now, RemovalScope scope = RemovalScope.None)
     {
+        LastScope = scope;
         OnConfirm?.Invoke();
         ended(Missing);
     }

@@ -32,6 +32,7 @@ public sealed class AcceptedEventTests
         await server.SucceedAsync("queue", "-create", "jobs");
         await client.PublishAsync("before", "");
         await node.PublishAsync("before", "");
+        await node.PublishAsync("jobs", "stored");
 
         server.Kill();
         foreach (ISerfCluster sender in new[] { client, node })
@@ -41,6 +42,9 @@ public sealed class AcceptedEventTests
             await nodes.UntilAsync(() => Warnings(sender.Name) > 0, "the warning");
         }
 
+        ClusterException refusal =
+            await Assert.ThrowsAsync<ClusterException>(() => node.PublishAsync("jobs", "lost").AsTask());
+        Assert.Equal(ClusterError.Rejected, refusal.Error);
         await node.PublishAsync("node", "");
         await node.DisposeAsync();
         Assert.Equal((0, 1), (Warnings("before"), Warnings("node")));

@@ -120,6 +120,11 @@ internal sealed class AbsentMembers(NodeContext node, ClusterMemberTable members
         return Unseen(now).Count == 0;
     }
 
+    /// <summary>All other members have left or were removed, and this node has no address to join either.</summary>
+    public bool HasNobodyToMeet(Instant now) =>
+        AreLastPeersStored && HasBeenInCluster && !node.Options.ExpectsPeers && !members.HasOtherAlive
+        && !ExpectsAny(now);
+
     /// <summary>The <see cref="LastPeers"/> that a lasting node expects back. Other nodes miss none.</summary>
     public List<ByteString> MissedLastPeers(Instant now) => IsRejoining && node.Options.Lifetime == NodeLifetime.Lasting
         ? LastPeers.FindAll(name => Of(name, now) == Presence.Expected)

@@ -18,10 +18,6 @@ internal sealed class KeyedSender(
     UserEventProcessor events, StoreWriter? writer, Predicate<Instant> lacksJobs, RunSurvey survey)
     : NodePart(node)
 {
-    /// <summary>For the sender of a key through a node that has not met its cluster.</summary>
-    public const string Advice =
-        "Send it again, and remove members that are gone for good with 'serf force-leave -prune NAME'";
-
     // Most nodes have caught up by then. Otherwise the client repeats its request.
     private static readonly TimeSpan _postponeTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan _postponeInterval = TimeSpan.FromMilliseconds(10);
@@ -34,6 +30,14 @@ internal sealed class KeyedSender(
     private readonly Queue<Call> _postponed = new();
     private int _repeatCount;
     private bool _isClosed;
+
+    /// <summary>Whether some member has failed or stopped, and is expected back.</summary>
+    public required Predicate<Instant> MissesMembers { get; init; }
+
+    /// <summary>For the sender of a key through a node that has not met its cluster.</summary>
+    public static string Advice(bool missesMembers) => missesMembers
+        ? "Send it again, and remove members that are gone for good with 'serf force-leave -prune NAME'"
+        : "Send it again later";
 
     /// <inheritdoc cref="SerfNode.Send"/>
     public void Send(EventOrder order, Action<EventReceipt, EventRejection?> onCompleted, Instant now)
@@ -68,7 +72,8 @@ internal sealed class KeyedSender(
             {
                 _postponed.Dequeue().Refuse(new(
                     EventRejectionKind.Overload,
-                    "this node has not heard from its cluster yet: a key needs all earlier jobs. " + Advice));
+                    "this node has not heard from its cluster yet: a key needs all earlier jobs. "
+                    + Advice(MissesMembers(now))));
             }
             else
             {

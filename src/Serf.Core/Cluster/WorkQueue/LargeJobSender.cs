@@ -187,7 +187,9 @@ internal sealed class LargeJobSender(
         void End(EventReceipt receipt, EventRejection? error)
         {
             // After a failed write, the event may be on the disk all the same.
-            bool mayBeSent = error is null ? !receipt.IsRepeat : error.Kind == EventRejectionKind.Unwritten;
+            bool mayBeSent = error is null
+                ? !receipt.IsRepeat
+                : error.Kind is EventRejectionKind.Unwritten or EventRejectionKind.Unconfirmed;
             files!.EndSending(set, mayBeSent && rejection is null, node.Swim.Now);
             if (error is null && registry.IsHandledByName(unsent.Name))
             {

@@ -72,6 +72,10 @@ internal static class RpcErrors
         (RpcNames.RefusedByAll, RpcErrorKind.RefusedByAll),
     ];
 
+    /// <summary>The error of a call that needs an agent that is in its cluster.</summary>
+    public static string OfNotReady(string reason) =>
+        reason == RpcNames.Leaving ? StoredDelivery.Stopping : RpcNames.NotJoined + reason;
+
     /// <summary>Whether the error is that of an event above <c>user_event_size_limit</c>.</summary>
     public static bool NamesEventSizeLimit(string error) =>
         error.Contains("user event exceeds configured limit of ", StringComparison.Ordinal);

@@ -278,7 +278,8 @@ internal sealed partial class RpcSession
         HoldFiles(request.Target);
         Queues.Publish(request, (receipt, rejection) =>
         {
-            _wasEventTooMany |= rejection?.Kind == EventRejectionKind.Overload;
+            _wasEventTooMany |= rejection is not null && (rejection.Kind == EventRejectionKind.Overload
+                || RpcErrors.KindOf(rejection.Text) == RpcErrorKind.Overload);
             string? warning = SendWarning.Of(rejection is null && _agent.HoldsOnlyCopy, refusalBySome, receipt.Warning);
             string id = rejection is null ? receipt.Id.ToString() : "";
             PublishReply reply = new(id, warning) { IsRepeat = receipt.IsRepeat, DueAt = receipt.DueAt };

@@ -105,7 +105,7 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
         {
             List<RpcMember>? members = poll.Poll();
             string? hint = members is null ? $"the agent is not responding, retrying: {poll.Error!.Message}"
-                : notReadyReason is not null ? RpcNames.NotJoined + notReadyReason
+                : notReadyReason is not null ? RpcErrors.OfNotReady(notReadyReason)
                 : null;
             if (hint is not null && hint != lastHint)
             {

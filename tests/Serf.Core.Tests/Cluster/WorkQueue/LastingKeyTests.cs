@@ -55,7 +55,7 @@ public sealed class LastingKeyTests
         _mail.Cluster.Start(_mail.Sender);
         _mail.Run(90);
 
-        Assert.EndsWith(KeyedSender.Advice, _mail.TrySend(Order(0)).Rejection?.Text, StringComparison.Ordinal);
+        Assert.EndsWith("-prune NAME'", _mail.TrySend(Order(0)).Rejection?.Text, StringComparison.Ordinal);
 
         _mail.Cluster.Start(_mail.Third);
         _mail.Run(20);
@@ -79,6 +79,28 @@ public sealed class LastingKeyTests
         _mail.Run(1);
 
         Assert.Null(_mail.TrySend(Order(5), _mail.Worker).Rejection);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_node_without_a_lifetime_whose_members_have_left_waits_only_if_it_has_join_addresses(bool joins)
+    {
+        _mail.Cluster.Machines.ForEach(static machine => machine.Lifetime = NodeLifetime.Unspecified);
+        _mail.Form();
+        foreach (Machine other in _mail.Cluster.Machines.Where(one => one != _mail.Worker))
+        {
+            other.Agent!.Terminate(leaves: true, static () => { });
+            _mail.Run(20);
+        }
+
+        _mail.KillAll();
+        _mail.Worker.Start(expectsPeers: joins);
+        _mail.Run(1);
+
+        Assert.Equal(
+            joins ? "this node has not heard from its cluster yet: a key needs all earlier jobs. Send it again later" : null,
+            _mail.TrySend(Order(0), _mail.Worker).Rejection?.Text);
     }
 
     private EventOrder Order(int delay) => _mail.Order(delay) with { Key = ByteString.FromText("k"), Payload = [1] };

@@ -41,6 +41,11 @@ internal sealed class EventServer(
             HashSet<ulong>? known = header.Known.Count == 0 ? null : [.. header.Known];
             ulong next = store.CopyTimes(from, to, size, records, hiddenFrom, known, compacted);
             compacted.Write(records);
+            if (token == StoreRequest.SyncToken && records.Length > 0 && (store.Sync() ?? store.DiskError) is not null)
+            {
+                records.Clear();
+            }
+
             ByteBuffer message = new();
             message.WriteByte((byte)SerfMessageType.StoreResponse);
             StoreResponse.Write(token, next, records.Written, message);

@@ -10,6 +10,9 @@ namespace Serf.Cluster.Store.Replication;
 /// </summary>
 internal readonly ref struct StoreRequest
 {
+    /// <summary>The <see cref="Token"/> that asks only for events that survive a power failure.</summary>
+    public const ulong SyncToken = ulong.MaxValue;
+
     /// <summary>Chosen by the sender. Echoed in the answer.</summary>
     public ulong Token { get; init; }
 

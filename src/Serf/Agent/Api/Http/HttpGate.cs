@@ -172,6 +172,7 @@ internal sealed record HttpError(int Status, string Text, string Headers = "")
         {
             EventRejectionKind.Invalid => 400,
             EventRejectionKind.UnusableKey or EventRejectionKind.NoQueue or EventRejectionKind.FailedJob => 409,
+            EventRejectionKind.Unconfirmed => 424,
 
             // The disk of a stopping agent works, and its client should try again.
             EventRejectionKind.Unwritten when rejection.Text != StoredDelivery.Stopping => 507,

@@ -289,6 +289,16 @@ public sealed class HttpSessionTests
     }
 
     [Fact]
+    public void An_agent_that_leaves_says_that_it_is_stopping()
+    {
+        HttpFixture bed = new();
+        bed.Agent.NotReadyReason = "leaving";
+        Assert.Equal(
+            (503, "{\"error\":\"the agent is stopping\"}\n"),
+            bed.Get("/v1/event/a?wait=3s", "Content-Length: 0\n", "POST"));
+    }
+
+    [Fact]
     public void An_event_whose_results_cannot_be_awaited_is_not_sent()
     {
         HttpFixture bed = new();

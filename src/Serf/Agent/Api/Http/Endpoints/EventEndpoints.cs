@@ -157,7 +157,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         // Checked before the event is sent, because a client resends the event after an error.
         if (error is null && wait > TimeSpan.Zero && agent.NotReadyReason is { } notReadyReason)
         {
-            error = new HttpError(503, RpcNames.NotJoined + notReadyReason);
+            error = new HttpError(503, RpcErrors.OfNotReady(notReadyReason));
         }
 
         error ??= tail is not null && feeds.OutputRejection(isReadOnly: false) is { } full ? new(503, full) : null;

@@ -100,7 +100,7 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
 
         // After an error Prometheus keeps its targets. An agent that is not ready knows only itself.
         error ??= invalid ?? (port == 0 ? new HttpError(400, "the parameter port is missing")
-            : agent.NotReadyReason is { } notReadyReason ? new HttpError(503, RpcNames.NotJoined + notReadyReason)
+            : agent.NotReadyReason is { } notReadyReason ? new HttpError(503, RpcErrors.OfNotReady(notReadyReason))
             : null);
         if (error is not null)
         {

@@ -1,0 +1,81 @@
+using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>What a change has removed. That decides which failed members can defeat it.</summary>
+internal enum RemovalScope : byte
+{
+    /// <summary>Nothing that a worker could start.</summary>
+    None,
+
+    /// <summary>Jobs that a worker could start.</summary>
+    Jobs,
+
+    /// <summary>All waiting jobs of a queue. Any member may have some that this node lacks.</summary>
+    Backlog,
+}
+
+/// <summary>
+/// Finds the failed members that may be running behind a partition, where removed jobs would go on
+/// (<c>docs/protocol/queue.md#cancelling-beside-failed-members</c>).
+/// </summary>
+internal sealed class CutOffMembers(NodeContext node, IMemberView members, QueuePeers peers, AbsentMembers absent)
+{
+    /// <returns>Null, or why the removal is not known to hold.</returns>
+    public string? DoubtOf(RemovalScope scope, Instant now)
+    {
+        if (scope == RemovalScope.None)
+        {
+            return null;
+        }
+
+        List<ByteString> names =
+            members.FindOthers(member => MayDefeat(member, scope)).ConvertAll(static member => member.Name);
+        names.AddRange(absent.Unseen(now).FindAll(name => absent.DescriptionOf(name) is not { HasStopped: true }));
+        if (names.Count == 0)
+        {
+            return null;
+        }
+
+        string more = names.Count > 1 ? $" and {names.Count - 1} more" : "";
+        return $"{names[0]}{more} may only be cut off, and jobs may still run there. Repeat this when all members are "
+            + "back, or remove those that are gone for good with 'serf force-leave -prune NAME'";
+    }
+
+    private bool MayDefeat(ClusterMember member, RemovalScope scope)
+    {
+        if (member.Status != MemberStatus.Failed || member.IsErased)
+        {
+            return false;
+        }
+
+        // It has failed before this node's start, so nothing is known about its work.
+        if (member.Versions == default)
+        {
+            return member.IsExpected;
+        }
+
+        if (!member.SharesWork || member.LacksStore)
+        {
+            return false;
+        }
+
+        // A node that has announced its stop takes no job, and hands its own over.
+        JobHello? hello = peers.Existing(member)?.Hello;
+        if (hello?.Has(HelloTraits.Stopping) == true)
+        {
+            return false;
+        }
+
+        if (scope == RemovalScope.Backlog)
+        {
+            return true;
+        }
+
+        // A closed port proves that an agent is dead. After its restart, it compares its table before it takes a job.
+        bool isDead = node.Swim.Find(member.Name.Span)?.Witness.IsEmpty == false;
+        return !isDead && hello is not { Queues.Count: 0 };
+    }
+}

@@ -1,0 +1,123 @@
+using System;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Rpc.Protocol;
+using Serf.Simulation.Agents;
+using Xunit;
+using static Serf.Core.Tests.Cluster.WorkQueue.DelayScenario;
+
+namespace Serf.Core.Tests.Cluster.WorkQueue;
+
+/// <summary>A job that is not on its sender's disk succeeds only when it is on a member's.</summary>
+public sealed class JobDepositTests
+{
+    private readonly DelayScenario _mail = new();
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_confirmed_job_survives_a_power_cut_of_all_nodes(bool hasFullDisk)
+    {
+        Form(hasFullDisk);
+        _mail.Worker.Agent!.Enter(node => node.Jobs.SetDraining(true, _mail.Now));
+
+        SentJob job = _mail.Send(0);
+        Assert.InRange((_mail.Now - job.CalledAt).TotalSeconds, 0, 0.5);
+        _mail.Cluster.Agents.ToList().ForEach(static agent => agent.Kill(isPowerLost: true));
+        _mail.Cluster.Start(_mail.Worker);
+        _mail.Cluster.Start(_mail.Third);
+        _mail.Run(90);
+
+        Assert.Single(_mail.StartsOf(job));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_job_that_no_member_confirms_fails_and_a_plain_event_does_not_wait(bool hasFullDisk)
+    {
+        Form(hasFullDisk);
+        _mail.Cluster.Isolate([_mail.Sender.Slot], seconds: 60);
+
+        bool isSent = false;
+        _mail.Sender.Agent!.Enter(node => node.Send(
+            new EventOrder(ByteString.FromText("news"), null), (_, rejection) => isSent = rejection is null, _mail.Now));
+        _mail.Run(hasFullDisk ? 0.1 : 0);
+
+        Assert.True(isSent);
+        Assert.Equal(EventRejectionKind.Unconfirmed, _mail.TrySend(_mail.Order(0)).Rejection?.Kind);
+    }
+
+    [Fact]
+    public void A_job_is_not_sent_while_no_store_is_within_reach()
+    {
+        Form(hasFullDisk: false);
+        _mail.Cluster.Isolate([_mail.Sender.Slot], seconds: 40);
+        _mail.Run(30);
+
+        SentJob refused = _mail.TrySend(_mail.Order(0));
+        _mail.Run(90);
+        SentJob accepted = _mail.Send(0);
+        _mail.Run(5);
+
+        Assert.Equal(RpcErrorKind.Overload, RpcErrors.KindOf(refused.Rejection?.Text ?? ""));
+        Assert.Equal((0, 1), (_mail.StartsOf(refused).Count, _mail.StartsOf(accepted).Count));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Another_member_confirms_while_one_is_frozen(int slot)
+    {
+        Form(hasFullDisk: false);
+        _mail.Worker.Agent!.Enter(node => node.Jobs.SetDraining(true, _mail.Now));
+        _mail.Cluster.Machines[slot].Agent!.Freeze(20);
+
+        SentJob job = _mail.Send(0);
+
+        Assert.InRange((_mail.Now - job.CalledAt).TotalSeconds, 0, 3);
+    }
+
+    [Fact]
+    public void A_member_that_has_the_job_only_in_memory_does_not_confirm_it()
+    {
+        (_mail.Worker.HasDefaultStore, _mail.Third.HasDefaultStore) = (true, true);
+        Form(hasFullDisk: false);
+        _mail.Worker.Agent!.Enter(node => node.Jobs.SetDraining(true, _mail.Now));
+        _mail.Run(2);
+        _mail.Worker.FillDisk(DiskParts.Store, 100);
+        _mail.Third.FillDisk(DiskParts.Store, 100);
+
+        Assert.Equal(EventRejectionKind.Unconfirmed, _mail.TrySend(_mail.Order(0)).Rejection?.Kind);
+    }
+
+    [Fact]
+    public void A_stop_answers_the_jobs_that_wait()
+    {
+        Form(hasFullDisk: false);
+        _mail.Cluster.Isolate([_mail.Sender.Slot], seconds: 60);
+        string? error = null;
+        _mail.Sender.Agent!.Enter(node => node.Send(_mail.Order(0), (_, rejection) => error = rejection?.Text, _mail.Now));
+
+        _mail.Sender.Agent.Enter(node => node.CloseEvents(static () => { }, _mail.Now));
+
+        Assert.Contains("no member has confirmed", error, StringComparison.Ordinal);
+    }
+
+    private void Form(bool hasFullDisk)
+    {
+        _mail.Sender.HasDefaultStore = hasFullDisk;
+        if (!hasFullDisk)
+        {
+            _mail.Sender.Store = null;
+        }
+
+        _mail.Form();
+        Assert.True(_mail.Sender.Agent!.Host.Serf.Jobs.IsQueue(Queue));
+        if (hasFullDisk)
+        {
+            _mail.Sender.FillDisk(DiskParts.Store, 300);
+        }
+    }
+}
