@@ -23,8 +23,8 @@ internal static class WorkerAnswer
             return line == Greeting;
         }
 
-        ReadOnlySpan<char> answer = line.AsSpan(space + 1);
-        return answer is "ok" || answer.StartsWith("ok ") || answer.StartsWith("error");
+        string answer = line[(space + 1)..];
+        return BeginsWith(answer, "ok") || BeginsWith(answer, "error");
     }
 
     /// <param name="usesIds">The program has written a line that <see cref="ShowsIds"/>.</param>

@@ -18,6 +18,8 @@ public sealed class WorkerAnswerTests : StoredHandlerFixture
     // A stray line has passed for the first answer, and the real one comes during the second event.
     [InlineData("next; echo ok 200; old=$id; next; echo $old ok; echo ok 200; sleep 0.2; echo $id error real; cat >&2", 2)]
     [InlineData("next; echo ok 200; sleep 0.3; echo ok; sleep 0.3; while next; do echo error real; done", 2)]
+    // A log line that begins with the ID is no answer, and so does not ask for IDs.
+    [InlineData("while next; do echo $id errors=0; echo error real; done", 2)]
     // Plain answers: a line that comes with the real answer, and one that comes while the event is being read.
     [InlineData("while next; do printf 'ok 200\\nerror real\\n'; done", 1)]
     [InlineData("dd bs=1 count=1 2>/dev/null >&2; echo ok 200; sleep 0.3; while next; do echo error real; done", 1)]
