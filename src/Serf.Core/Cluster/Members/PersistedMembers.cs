@@ -269,8 +269,8 @@ internal sealed class PersistedMembers(
             Entries = Entries(writtenAt, now),
             Lost = [.. absent.Lost.All.Select(peer => new StoredMembers.LostPeer(
                 peer.Name, (ulong)TimeInFile(peer.LeaveTime, writtenAt, now), peer.Lifetime))],
-            NamesLastPeers = NamesLastPeers(),
-            WasInCluster = KeepsPeers && absent.HasBeenInCluster,
+            NamesLastPeers = NamesLastPeers(now),
+            WasInCluster = absent.HasBeenInCluster && (KeepsPeers || IsLastToLeave(now)),
             StatusTime = self.StatusTime,
             OwnNames = [Node.Name, .. absent.FormerNames],
             Place = _place,
@@ -279,11 +279,15 @@ internal sealed class PersistedMembers(
         };
     }
 
-    private bool NamesLastPeers()
+    // Its leave leaves no cluster behind, so its next run has nobody to wait for. A server that leaves is set up anew.
+    private bool IsLastToLeave(Instant now) => Node.Options.Lifetime != NodeLifetime.Lasting
+        && absent.HasBeenInCluster && !members.HasOtherAlive && !absent.ExpectsAny(now);
+
+    private bool NamesLastPeers(Instant now)
     {
         if (!KeepsPeers)
         {
-            return Node.IsRetiring;
+            return Node.IsRetiring || IsLastToLeave(now);
         }
 
         // A last peer that only the snapshot names has no entry.

@@ -82,9 +82,11 @@ public sealed class LastingKeyTests
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_node_without_a_lifetime_whose_members_have_left_waits_only_if_it_has_join_addresses(bool joins)
+    [InlineData(true, false)]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    public void A_node_without_a_lifetime_whose_members_have_left_waits_only_if_it_has_join_addresses(
+        bool joins, bool leaves)
     {
         _mail.Cluster.Machines.ForEach(static machine => machine.Lifetime = NodeLifetime.Unspecified);
         _mail.Form();
@@ -94,7 +96,8 @@ public sealed class LastingKeyTests
             _mail.Run(20);
         }
 
-        _mail.KillAll();
+        _mail.Worker.Agent!.Terminate(leaves, static () => { });
+        _mail.Run(20);
         _mail.Worker.Start(expectsPeers: joins);
         _mail.Run(1);
 
