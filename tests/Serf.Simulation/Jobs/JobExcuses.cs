@@ -70,5 +70,5 @@ internal static class JobExcuses
 
     /// <summary>Its sender keeps no jobs, for lack of a store, and no node that does has received it.</summary>
     public static readonly Excuse UnrunWithoutStore = new(
-        nameof(UnrunWithoutStore), Manual, "the sender's agent stores it until then, unless its store is off", Ends, 0.01);
+        nameof(UnrunWithoutStore), Manual, "an event that it sends before it knows the queue can be lost", Ends, 0.01);
 }
