@@ -17,7 +17,7 @@ public sealed class JobJournalTests
     [InlineData(10)]
     [InlineData(26)]
     [InlineData(100)]
-    public void Bursts_of_jobsjobs_are_appended_whole_and_in_order(int count)
+    public void Bursts_of_long_jobs_are_appended_whole_and_in_order(int count)
     {
         ClusterWorld world = new(51);
         MemoryDirectory folder = new();
