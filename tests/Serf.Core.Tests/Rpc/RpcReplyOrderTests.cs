@@ -1,6 +1,5 @@
 using System;
 using Serf.Cluster;
-using Serf.Cluster.Store;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Rpc.Server;
