@@ -37,6 +37,10 @@ public sealed class JobWorldTests
         Assert.Null(new SimWorld(3_711_415).Run().Failure);
 
     [Fact]
+    public void Survivors_may_need_a_reset_if_all_that_knew_the_first_voters_have_vanished() =>
+        Assert.Null(new SimWorld(3_712_032).Run().Failure);
+
+    [Fact]
     public void A_seed_repeats_its_world() =>
         Assert.Equal(new SimWorld(JobWorldOptions.FirstSeed).Run().Trace, new SimWorld(JobWorldOptions.FirstSeed).Run().Trace);
 }

@@ -70,11 +70,13 @@ internal sealed class OnceChecker
     /// <param name="books">The votes of all living machines.</param>
     /// <param name="hasVanished">The disk of this voter is gone, without a word to the others.</param>
     /// <param name="isGone">Its disk is gone, in whatever way.</param>
+    /// <param name="hasHadSet">A machine that has vanished has known a set of voters.</param>
     /// <returns>The reason why that must not be needed, or null.</returns>
-    public string? Reset(List<VoteStore> books, Predicate<Voter> hasVanished, Predicate<Voter> isGone)
+    public string? Reset(
+        List<VoteStore> books, Predicate<Voter> hasVanished, Predicate<Voter> isGone, bool hasHadSet = false)
     {
-        // Keys were taken, and no survivor knows a set, so all voters have lost their disks.
-        bool areAllGone = VoterMajority.LatestOf(books) is null && _starts.Count > 0;
+        // There was a set, and no survivor knows it, so all voters have lost their disks.
+        bool areAllGone = VoterMajority.LatestOf(books) is null && (_starts.Count > 0 || hasHadSet);
         if (!areAllGone && !VoterMajority.WouldExist(books, isGone))
         {
             return $"the voters {VoterMajority.LatestOf(books)} need a reset, although most have their disks";

@@ -20,9 +20,10 @@ internal sealed class OnceWorkload : Workload
     // The voters at the first start of each key. They only tell what a campaign has covered.
     private readonly Dictionary<string, VoterSet> _firstVoters = [];
 
-    // The lasting machines that have been voters, and the machines that have retired in order.
+    // The lasting machines that have been voters, those that have retired in order, and those that have known a set.
     private readonly HashSet<Machine> _servers = [];
     private readonly HashSet<Machine> _retired = [];
+    private readonly HashSet<Machine> _knowingSet = [];
     private int _keyCount;
 
     public OnceWorkload(SimCluster cluster)
@@ -91,6 +92,11 @@ internal sealed class OnceWorkload : Workload
         // A renamed voter is removed first, and added again later.
         _servers.UnionWith((agent.Votes?.Set?.Voters ?? []).Select(MachineOf)
             .Where(static one => one is { Lifetime: NodeLifetime.Lasting, ChangesName: false }));
+        if (agent.Votes?.Set is not null)
+        {
+            _knowingSet.Add(agent.Machine);
+        }
+
         if (agent is { Machine.IsRetired: true, IsEnding: true, IsKilled: false })
         {
             _retired.Add(agent.Machine);
@@ -124,7 +130,8 @@ internal sealed class OnceWorkload : Workload
 
         bool IsGone(Voter voter) => MachineOf(voter).IsRetired;
         bool HasVanished(Voter voter) => IsGone(voter) && !_retired.Contains(MachineOf(voter));
-        if (_checker.Reset(books, HasVanished, IsGone) is { } complaint)
+        bool hasHadSet = _knowingSet.Any(machine => machine.IsRetired && !_retired.Contains(machine));
+        if (_checker.Reset(books, HasVanished, IsGone, hasHadSet) is { } complaint)
         {
             return complaint;
         }
