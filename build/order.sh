@@ -37,7 +37,7 @@ first=$!
 "$serf" $(agent 2 -retry-join=127.0.0.1:17946) >"$directory/log" &
 second=$!
 home=$(mktemp -d)
-trap 'kill $first $second; rm -rf "$home" "$STATE_DIRECTORY"' EXIT
+trap 'kill $first $second; wait $first $second || :; rm -rf "$home" "$STATE_DIRECTORY"' EXIT
 "$serf" init "-dir=$home" -node=n7 -bind=127.0.0.7:17946 >"$directory/log" 2>&1
 sleep 1
 echo "[\"$("$serf" keygen)\"]" >"$directory/keyring"
