@@ -57,6 +57,11 @@ internal static class WorkerAnswer
         return BeginsWith(answer, "error") ? new(answer) : null;
     }
 
+    /// <summary>Whether a program that knows IDs may have meant this line, which is no answer, as one.</summary>
+    public static bool ResemblesAnswer(string line, SerfEvent serfEvent) =>
+        serfEvent is not UserEvent || SkipId(line, serfEvent) > 0
+        || BeginsWith(line, "ok") || BeginsWith(line, "error");
+
     /// <summary>The valid answers, for the log.</summary>
     public static string Expected(HandlerInvocation invocation, bool usesIds) =>
         $"'{PrefixOf(invocation, usesIds)}ok' or '{PrefixOf(invocation, usesIds)}error'";

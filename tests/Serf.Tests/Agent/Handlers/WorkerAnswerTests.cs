@@ -33,6 +33,15 @@ public sealed class WorkerAnswerTests : StoredHandlerFixture
         Assert.DoesNotContain(Observer.Lines, static line => line.Contains("skipping", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void A_log_line_does_not_close_the_input_of_a_slow_program_that_has_greeted()
+    {
+        Assert.Equal("ok", Run("echo answer-ids; while next; do echo exporting; sleep 0.6; echo $id ok; done", 1));
+
+        Assert.Contains(Observer.Lines, static line => line.Contains("has not answered", StringComparison.Ordinal));
+        Assert.DoesNotContain(Observer.Lines, static line => line.Contains("closing its input", StringComparison.Ordinal));
+    }
+
     /// <returns>The outcome of the last event.</returns>
     private string Run(string script, int count)
     {
