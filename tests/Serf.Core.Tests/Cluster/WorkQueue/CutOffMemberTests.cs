@@ -1,6 +1,7 @@
 using System;
 using Serf.Cluster;
 using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Xunit;
 
@@ -48,6 +49,23 @@ public sealed class CutOffMemberTests
         Assert.Contains("may only be cut off", Cancel(id), StringComparison.Ordinal);
         _mail.Run(90);
         Assert.Null(Cancel(id));
+    }
+
+    [Fact]
+    public void A_queue_is_not_deleted_while_a_worker_may_be_cut_off()
+    {
+        ByteString name = ByteString.FromText("idle");
+        _mail.Form();
+        SimAgent agent = _mail.Sender.Agent!;
+        agent.Enter(node => Assert.Null(node.Jobs.Create(name, _mail.Now)));
+        _mail.Cluster.Isolate([_mail.Worker.Slot], seconds: 40);
+        _mail.Run(30);
+
+        agent.Enter(node => Assert.Contains("is not deleted", node.Jobs.Delete(name, _mail.Now), StringComparison.Ordinal));
+
+        Assert.True(agent.Host.Serf.Jobs.IsQueue(name));
+        _mail.Run(90);
+        agent.Enter(node => Assert.Null(node.Jobs.Delete(name, _mail.Now)));
     }
 
     [Fact]
