@@ -272,7 +272,8 @@ internal static class Settings
     public static readonly BoolSetting ReplayOnJoin = new("replay_on_join", Events)
     {
         Flag = "replay",
-        Help = "Replay past user events when joining.",
+        Help = "Replay past user events when joining. Without a snapshot, each start replays them again, so the agent "
+            + "then has no default event store.",
         IsReloaded = true,
     };
 
