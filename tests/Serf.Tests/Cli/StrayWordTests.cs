@@ -63,6 +63,15 @@ public sealed class StrayWordTests : IDisposable
         Assert.Empty(_server.Calls.Except(["stats"]));
     }
 
+    [Fact]
+    public void Keys_refuses_force_without_a_rotation()
+    {
+        CliRun run = CliRun.Of(_server, ["keys", "-list", "-force"]);
+
+        Assert.Equal(1, run.Status);
+        Assert.Contains("-force needs -rotate", run.Error, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("event|mail|-delay=2h", "Put it first: serf event -delay=2h mail\nTo send it as the payload, put --")]
     [InlineData("event|-wait|mail|a b|-node|web2", "serf event -wait -node web2 mail 'a b'\n")]
@@ -86,7 +95,6 @@ public sealed class StrayWordTests : IDisposable
     [InlineData("members||-status=failed", "Is a variable empty?")]
     [InlineData("members|--|-status=failed", "Remove the --")]
     [InlineData("tags|role=web", "Write -set=role=web")]
-    [InlineData("keys|-list|-force", "-force needs -rotate")]
     [InlineData("keygen|hunter2", "takes no arguments")]
     public void The_error_is_short_and_has_the_correction_but_no_secret(string line, string correction)
     {

@@ -102,7 +102,7 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
 
         if (_force.Value && !_rotate.Value)
         {
-            throw new CommandException("-force needs -rotate");
+            throw Misuse("-force needs -rotate.");
         }
 
         bool isJson = IsJson(_format);
