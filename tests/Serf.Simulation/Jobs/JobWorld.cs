@@ -360,7 +360,10 @@ internal sealed class JobWorld
     {
         bool isLoner = machine.LifeCount == 0 && machine.Slot >= Options.FounderCount
             && machine.Slot < Options.OriginalCount && _random.Below(2) == 0;
-        SimAgent agent = Start(machine, isLoner, mayWorkAlone: isLoner && _random.Below(3) > 0 && !Options.HasDefaultStores);
+
+        // To a default store, what a lone agent accepts is a trial, which a restart keeps from the cluster.
+        bool wouldBeTrial = Options.HasDefaultStores || machine is { HasDefaultStore: true, Store: not null };
+        SimAgent agent = Start(machine, isLoner, mayWorkAlone: isLoner && _random.Below(3) > 0 && !wouldBeTrial);
         if (isLoner)
         {
             Send(agent, 1 + _random.Below(8));
