@@ -92,7 +92,7 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
 
     public bool WasTakenLate(EventId id) => TakenLate.Contains(id);
 
-    public void AwaitReceived(Action<string?> onCompleted) => OnAwait(() => onCompleted(null));
+    public void AwaitAllJobs(Action<string?> onCompleted, Instant now) => OnAwait(() => onCompleted(null));
 
     public void AwaitJob(EventId id, Action onCompleted, Instant now) => OnAwait(onCompleted);
 

@@ -9,19 +9,79 @@ namespace Serf.Cluster.WorkQueue;
 /// Lets a client's change wait for jobs that another node has confirmed, and that this node's table still lacks.
 /// </summary>
 /// <param name="writer">Null without an event store.</param>
-internal sealed class ArrivalWaits(NodeContext node, JobTable table, StoreWriter? writer) : NodePart(node)
+/// <param name="lacksJobs">The table may lack jobs that the cluster or this node's store has.</param>
+internal sealed class ArrivalWaits(NodeContext node, JobTable table, StoreWriter? writer, Predicate<Instant> lacksJobs)
+    : NodePart(node)
 {
+    private const string Behind = "this node has not heard from its cluster yet, and may lack jobs. Repeat this later";
+
     // Further clients get their answers at once.
     private const int CountMax = 1024;
 
     // A job reaches all members much sooner. A wrong ID gets its error after this time.
-    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _jobTimeout = TimeSpan.FromSeconds(1);
+
+    // Most nodes have caught up by then. Otherwise the client repeats its request.
+    private static readonly TimeSpan _catchUpTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(10);
 
     private readonly List<Wait> _waits = [];
 
-    /// <inheritdoc cref="IJobQueues.AwaitReceived"/>
-    public void AwaitReceived(Action<string?> onCompleted)
+    /// <inheritdoc cref="IJobQueues.AwaitAllJobs"/>
+    public void AwaitAllJobs(Action<string?> onCompleted, Instant now)
+    {
+        Await(at => !lacksJobs(at), _catchUpTimeout, OnWaited, now);
+
+        void OnWaited(bool hasCaughtUp) => AwaitWritten(error => onCompleted(hasCaughtUp ? error : Behind));
+    }
+
+    /// <inheritdoc cref="IJobQueues.AwaitJob"/>
+    public void AwaitJob(EventId id, Action onCompleted, Instant now)
+    {
+        // A cluster without queues has no job to wait for.
+        if (IsKnown(id) || !table.HasQueues)
+        {
+            onCompleted();
+            return;
+        }
+
+        Await(_ => IsKnown(id), _jobTimeout, _ => AwaitWritten(_ => onCompleted()), now);
+    }
+
+    public override void Advance(Instant now)
+    {
+        foreach (Wait wait in _waits.ToArray())
+        {
+            bool isMet = wait.IsMet(now);
+            if (isMet || wait.Until <= now)
+            {
+                _waits.Remove(wait);
+                Node.Later(_ => wait.OnCompleted(isMet));
+            }
+        }
+
+        DueAt = _waits.Count == 0 ? Instant.Never : now + _interval;
+    }
+
+    public override void Verify() =>
+        Invariant.Holds(_waits.Count == 0 || DueAt != Instant.Never, "a client will get its answer");
+
+    /// <param name="onCompleted">Called with whether the condition is met.</param>
+    private void Await(Predicate<Instant> condition, TimeSpan timeout, Action<bool> onCompleted, Instant now)
+    {
+        bool isMet = condition(now);
+        if (isMet || _waits.Count >= CountMax)
+        {
+            onCompleted(isMet);
+            return;
+        }
+
+        _waits.Add(new Wait(condition, now + timeout, onCompleted));
+        DueAt = Instant.Min(DueAt, now + _interval);
+    }
+
+    // The table gets a received job when the disk has it.
+    private void AwaitWritten(Action<string?> onCompleted)
     {
         if (writer is not { HasUnwritten: true })
         {
@@ -32,45 +92,14 @@ internal sealed class ArrivalWaits(NodeContext node, JobTable table, StoreWriter
         writer.Follow((error, _) => Node.Later(_ => onCompleted(error)));
     }
 
-    /// <inheritdoc cref="IJobQueues.AwaitJob"/>
-    public void AwaitJob(EventId id, Action onCompleted, Instant now)
-    {
-        // A cluster without queues has no job to wait for.
-        if (IsKnown(id) || !table.HasQueues || _waits.Count >= CountMax)
-        {
-            onCompleted();
-            return;
-        }
-
-        _waits.Add(new Wait(id, now + _timeout, onCompleted));
-        DueAt = Instant.Min(DueAt, now + _interval);
-    }
-
-    public override void Advance(Instant now)
-    {
-        foreach (Wait wait in _waits.ToArray())
-        {
-            if (IsKnown(wait.Id) || wait.Until <= now)
-            {
-                _waits.Remove(wait);
-                Node.Later(_ => AwaitReceived(_ => wait.OnCompleted()));
-            }
-        }
-
-        DueAt = _waits.Count == 0 ? Instant.Never : now + _interval;
-    }
-
-    public override void Verify() =>
-        Invariant.Holds(_waits.Count == 0 || DueAt != Instant.Never, "a client will get its answer");
-
     private bool IsKnown(EventId id) => table.Find(id) is not null || table.Completions.Contains(id);
 
-    private sealed class Wait(EventId id, Instant until, Action onCompleted)
+    private sealed class Wait(Predicate<Instant> isMet, Instant until, Action<bool> onCompleted)
     {
-        public EventId Id => id;
+        public Predicate<Instant> IsMet => isMet;
 
         public Instant Until => until;
 
-        public Action OnCompleted => onCompleted;
+        public Action<bool> OnCompleted => onCompleted;
     }
 }

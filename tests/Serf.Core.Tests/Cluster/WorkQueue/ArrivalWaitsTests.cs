@@ -17,6 +17,38 @@ public sealed class ArrivalWaitsTests
 
     private IJobQueues Jobs => Third.Host.Serf.Jobs;
 
+    private int DelayedCount => Jobs.ListDelayedIds(DelayScenario.Queue).Count;
+
+    [Fact]
+    public void A_wait_for_all_jobs_right_after_a_restart_includes_the_missed_ones()
+    {
+        Third.Kill(isPowerLost: false);
+        _mail.Send(600);
+        _mail.Send(600);
+        _mail.Run(10);
+        _mail.Cluster.Start(_mail.Third);
+        (int Count, string? Missing)? answer = null;
+
+        Third.Enter(node => node.Jobs.AwaitAllJobs(missing => answer = (DelayedCount, missing), _mail.Now));
+        _mail.Run(4);
+
+        Assert.Equal((2, null), answer);
+    }
+
+    [Fact]
+    public void A_wait_for_all_jobs_says_when_the_node_has_not_caught_up()
+    {
+        Third.Kill(isPowerLost: false);
+        _mail.Cluster.Isolate([_mail.Third.Slot], seconds: 40);
+        _mail.Cluster.Start(_mail.Third);
+        string? answer = null;
+
+        Third.Enter(node => node.Jobs.AwaitAllJobs(missing => answer = missing, _mail.Now));
+        _mail.Run(4);
+
+        Assert.Contains("may lack jobs", answer, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_wait_for_the_received_jobs_outlasts_a_stalled_disk()
     {
@@ -27,7 +59,7 @@ public sealed class ArrivalWaitsTests
         Assert.Empty(Jobs.ListDelayedIds(DelayScenario.Queue));
         int? count = null;
 
-        Third.Enter(node => node.Jobs.AwaitReceived(_ => count = Jobs.ListDelayedIds(DelayScenario.Queue).Count));
+        Third.Enter(node => node.Jobs.AwaitAllJobs(_ => count = DelayedCount, _mail.Now));
         _mail.Run(4);
 
         Assert.Equal(2, count);
