@@ -235,8 +235,10 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
     // No counted machine lacks a success.
     private bool HasCauseToFail(Wait wait, bool hasSuccess)
     {
-        // By docs/event-handlers.md, a node without a handler is "not counted, unless `-node` names it".
-        if (cluster.Present.Any(machine => machine.HandlersOf(wait.Sent.Name).Count == 0 && Names(wait, machine)))
+        // By docs/event-handlers.md, a node without a handler is "not counted, unless `-node` names it". Neither
+        // does a handler run on a named node that a tag filter leaves out.
+        if (cluster.Present.Any(machine => Names(wait, machine)
+            && (machine.HandlersOf(wait.Sent.Name).Count == 0 || !wait.Sent.IsFor(machine))))
         {
             return true;
         }
