@@ -10,11 +10,11 @@ namespace Serf.Cluster.WorkQueue;
 /// </summary>
 /// <param name="writer">Null without an event store.</param>
 /// <param name="lacksJobs">The table may lack jobs that the cluster or this node's store has.</param>
-internal sealed class ArrivalWaits(NodeContext node, JobTable table, StoreWriter? writer, Predicate<Instant> lacksJobs)
+internal sealed class ArrivalWaits(
+    NodeContext node, JobTable table, QueuePeers peers, JobAntiEntropy antiEntropy, StoreWriter? writer,
+    Predicate<Instant> lacksJobs)
     : NodePart(node)
 {
-    private const string Behind = "this node has not heard from its cluster yet, and may lack jobs. Repeat this later";
-
     // Further clients get their answers at once.
     private const int CountMax = 1024;
 
@@ -23,6 +23,7 @@ internal sealed class ArrivalWaits(NodeContext node, JobTable table, StoreWriter
 
     // Most nodes have caught up by then. Otherwise the client repeats its request.
     private static readonly TimeSpan _catchUpTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _comparisonTime = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(10);
 
     private readonly List<Wait> _waits = [];
@@ -30,9 +31,15 @@ internal sealed class ArrivalWaits(NodeContext node, JobTable table, StoreWriter
     /// <inheritdoc cref="IJobQueues.AwaitAllJobs"/>
     public void AwaitAllJobs(Action<string?> onCompleted, Instant now)
     {
-        Await(at => !lacksJobs(at), _catchUpTimeout, OnWaited, now);
+        string? missing = null;
+        TimeSpan timeout = _catchUpTimeout + (peers.Others.Count * _comparisonTime);
+        Await(HasAll, timeout, () => AwaitWritten(error => onCompleted(missing ?? error)), now);
 
-        void OnWaited(bool hasCaughtUp) => AwaitWritten(error => onCompleted(hasCaughtUp ? error : Behind));
+        bool HasAll(Instant at)
+        {
+            missing = LackOf(since: now, at);
+            return missing is null;
+        }
     }
 
     /// <inheritdoc cref="IJobQueues.AwaitJob"/>
@@ -45,18 +52,17 @@ internal sealed class ArrivalWaits(NodeContext node, JobTable table, StoreWriter
             return;
         }
 
-        Await(_ => IsKnown(id), _jobTimeout, _ => AwaitWritten(_ => onCompleted()), now);
+        Await(_ => IsKnown(id), _jobTimeout, () => AwaitWritten(_ => onCompleted()), now);
     }
 
     public override void Advance(Instant now)
     {
         foreach (Wait wait in _waits.ToArray())
         {
-            bool isMet = wait.IsMet(now);
-            if (isMet || wait.Until <= now)
+            if (wait.IsMet(now) || wait.Until <= now)
             {
                 _waits.Remove(wait);
-                Node.Later(_ => wait.OnCompleted(isMet));
+                Node.Later(_ => wait.OnCompleted());
             }
         }
 
@@ -66,13 +72,24 @@ internal sealed class ArrivalWaits(NodeContext node, JobTable table, StoreWriter
     public override void Verify() =>
         Invariant.Holds(_waits.Count == 0 || DueAt != Instant.Never, "a client will get its answer");
 
-    /// <param name="onCompleted">Called with whether the condition is met.</param>
-    private void Await(Predicate<Instant> condition, TimeSpan timeout, Action<bool> onCompleted, Instant now)
+    private string? LackOf(Instant since, Instant now)
     {
-        bool isMet = condition(now);
-        if (isMet || _waits.Count >= CountMax)
+        if (lacksJobs(now))
         {
-            onCompleted(isMet);
+            return "this node has not heard from its cluster yet, and may lack jobs. Repeat this later";
+        }
+
+        // A member that has just returned, or was cut off for a moment, may have jobs that nobody else has.
+        return antiEntropy.CompareNext(since, now) is { } peer
+            ? $"{peer.Member.Name} did not confirm that it has no further jobs. Repeat this later"
+            : null;
+    }
+
+    private void Await(Predicate<Instant> condition, TimeSpan timeout, Action onCompleted, Instant now)
+    {
+        if (condition(now) || _waits.Count >= CountMax)
+        {
+            onCompleted();
             return;
         }
 
@@ -94,12 +111,12 @@ internal sealed class ArrivalWaits(NodeContext node, JobTable table, StoreWriter
 
     private bool IsKnown(EventId id) => table.Find(id) is not null || table.Completions.Contains(id);
 
-    private sealed class Wait(Predicate<Instant> isMet, Instant until, Action<bool> onCompleted)
+    private sealed class Wait(Predicate<Instant> isMet, Instant until, Action onCompleted)
     {
         public Predicate<Instant> IsMet => isMet;
 
         public Instant Until => until;
 
-        public Action<bool> OnCompleted => onCompleted;
+        public Action OnCompleted => onCompleted;
     }
 }

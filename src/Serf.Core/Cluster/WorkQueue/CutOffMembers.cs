@@ -33,20 +33,27 @@ internal sealed class CutOffMembers(NodeContext node, IMemberView members, Queue
 
         List<ByteString> names =
             members.FindOthers(member => MayDefeat(member, scope)).ConvertAll(static member => member.Name);
-        names.AddRange(absent.Unseen(now).FindAll(name => absent.DescriptionOf(name) is not { HasStopped: true }));
+        names.AddRange(absent.Unseen(now).FindAll(
+            name => scope == RemovalScope.Backlog || absent.DescriptionOf(name) is not { HasStopped: true }));
         if (names.Count == 0)
         {
             return null;
         }
 
         string more = names.Count > 1 ? $" and {names.Count - 1} more" : "";
-        return $"{names[0]}{more} may only be cut off, and jobs may still run there. Repeat this when all members are "
-            + "back, or remove those that are gone for good with 'serf force-leave -prune NAME'";
+        string risk = scope == RemovalScope.Backlog
+            ? "cannot be reached, and may have further jobs"
+            : "may only be cut off, and jobs may still run there";
+        return $"{names[0]}{more} {risk}. Repeat this when all members are back, or remove those that are gone for "
+            + "good with 'serf force-leave -prune NAME'";
     }
 
     private bool MayDefeat(ClusterMember member, RemovalScope scope)
     {
-        if (member.Status != MemberStatus.Failed || member.IsErased)
+        // A server that has stopped may have run alone since, and accepted jobs.
+        bool hasStopped = member is { Status: MemberStatus.Left, HasStopped: true };
+        bool isMissing = member.Status == MemberStatus.Failed || (scope == RemovalScope.Backlog && hasStopped);
+        if (!isMissing || member.IsErased)
         {
             return false;
         }
@@ -62,16 +69,16 @@ internal sealed class CutOffMembers(NodeContext node, IMemberView members, Queue
             return false;
         }
 
+        if (scope == RemovalScope.Backlog)
+        {
+            return true;
+        }
+
         // A node that has announced its stop takes no job, and hands its own over.
         JobHello? hello = peers.Existing(member)?.Hello;
         if (hello?.Has(HelloTraits.Stopping) == true)
         {
             return false;
-        }
-
-        if (scope == RemovalScope.Backlog)
-        {
-            return true;
         }
 
         // A closed port proves that an agent is dead. After its restart, it compares its table before it takes a job.

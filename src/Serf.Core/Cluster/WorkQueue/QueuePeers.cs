@@ -87,6 +87,9 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     /// <summary>The member is stopping, and waits for this node to fetch its table.</summary>
     public bool HandsOver { get; set; }
 
+    /// <summary>This node has got all jobs that the member had at this time.</summary>
+    public Instant ComparedAt { get; set; } = Instant.LongAgo;
+
     /// <summary>How often this node may still try to fetch the waiting events that its last hello tells of.</summary>
     public int CopyAttemptsLeft { get; set; }
 

@@ -27,12 +27,10 @@ public sealed class ArrivalWaitsTests
         _mail.Send(600);
         _mail.Run(10);
         _mail.Cluster.Start(_mail.Third);
-        (int Count, string? Missing)? answer = null;
+        _mail.Cluster.RunUntil(() => Third.Host.Serf.Swim.AliveCount == 3 ? null : "no join", step: 0.0001);
+        Assert.Equal(0, DelayedCount);
 
-        Third.Enter(node => node.Jobs.AwaitAllJobs(missing => answer = (DelayedCount, missing), _mail.Now));
-        _mail.Run(4);
-
-        Assert.Equal((2, null), answer);
+        Assert.Equal((2, null), AwaitAllJobs());
     }
 
     [Fact]
@@ -41,12 +39,37 @@ public sealed class ArrivalWaitsTests
         Third.Kill(isPowerLost: false);
         _mail.Cluster.Isolate([_mail.Third.Slot], seconds: 40);
         _mail.Cluster.Start(_mail.Third);
-        string? answer = null;
 
-        Third.Enter(node => node.Jobs.AwaitAllJobs(missing => answer = missing, _mail.Now));
-        _mail.Run(4);
+        Assert.Contains("Repeat this", AwaitAllJobs().Missing, StringComparison.Ordinal);
+    }
 
-        Assert.Contains("may lack jobs", answer, StringComparison.Ordinal);
+    [Fact]
+    public void A_wait_for_all_jobs_needs_the_answer_of_a_member_that_still_counts_as_alive()
+    {
+        _mail.Cluster.Isolate([_mail.Worker.Slot], seconds: 40);
+
+        Assert.StartsWith(_mail.Worker.Name, AwaitAllJobs().Missing, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(2)]
+    [InlineData(4)]
+    [InlineData(9)]
+    [InlineData(20)]
+    public void The_first_wait_that_succeeds_after_a_partition_has_the_jobs_of_the_other_side(int seconds)
+    {
+        _mail.Cluster.Isolate([_mail.Sender.Slot], seconds);
+        _mail.Send(600);
+        _mail.Send(600);
+        _mail.Run(seconds - 0.5);
+        (int Count, string? Missing) answer = default;
+
+        for (int count = 0; count < 2000 && (answer = AwaitAllJobs()).Missing is not null; count++)
+        {
+            _mail.Run(0.02);
+        }
+
+        Assert.Equal((2, null), answer);
     }
 
     [Fact]
@@ -94,5 +117,13 @@ public sealed class ArrivalWaitsTests
         _mail.Run(1);
 
         Assert.Equal((true, false), (Jobs.WasTakenLate(taken), Jobs.WasTakenLate(stopped)));
+    }
+
+    private (int Count, string? Missing) AwaitAllJobs()
+    {
+        (int Count, string? Missing)? answer = null;
+        Third.Enter(node => node.Jobs.AwaitAllJobs(missing => answer = (DelayedCount, missing), _mail.Now));
+        _mail.Cluster.RunUntil(() => answer is null ? "the client gets no answer" : null, seconds: 5, step: 0.01);
+        return answer!.Value;
     }
 }

@@ -29,15 +29,6 @@ public sealed class CutOffMemberTests
     }
 
     [Fact]
-    public void A_clear_of_nothing_needs_the_answer_of_a_member_that_still_counts_as_alive()
-    {
-        _mail.Form();
-        _mail.Cluster.Isolate([_mail.Worker.Slot], seconds: 40);
-
-        Assert.StartsWith(_mail.Worker.Name, Confirm(RemovalScope.Backlog), StringComparison.Ordinal);
-    }
-
-    [Fact]
     public void A_cancel_can_be_repeated_until_the_worker_is_back()
     {
         _mail.Form();
@@ -69,13 +60,14 @@ public sealed class CutOffMemberTests
     }
 
     [Fact]
-    public void A_worker_that_has_stopped_is_no_obstacle()
+    public void A_worker_that_has_stopped_runs_no_job_but_may_have_accepted_some()
     {
         _mail.Form();
         _mail.Worker.Agent!.Terminate(leaves: false, static () => { });
         _mail.Run(30);
 
-        Assert.Null(Confirm(RemovalScope.Backlog));
+        Assert.Null(Confirm(RemovalScope.Jobs));
+        Assert.Contains("may have further jobs", Confirm(RemovalScope.Backlog), StringComparison.Ordinal);
     }
 
     [Fact]
