@@ -240,6 +240,19 @@ internal sealed class JobAttempts(NodeContext node, QueuePeers peers, JobTable t
         return true;
     }
 
+    /// <summary>
+    /// Tells a member that has cancelled a job which runs here. The start may not be announced yet, and the member
+    /// would report the job as cancelled once this node has confirmed the update.
+    /// </summary>
+    public void ReportCancelledRun(JobUpdate update, Instant now)
+    {
+        if (update.Completion is { Outcome: JobOutcome.Skipped } cancel
+            && table.Find(update.Id) is { Holder: not null } job && peers.Find(cancel.Node) is { } peer)
+        {
+            peers.Send(peer, new JobUpdates(Token: 0, [new JobUpdate(job.Id, null, job.State)]), now);
+        }
+    }
+
     public override void Advance(Instant now)
     {
         DueAt = Instant.Never;

@@ -1,4 +1,6 @@
 using System;
+using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.WorkQueue;
 using Serf.Simulation.Agents;
@@ -117,6 +119,37 @@ public sealed class ArrivalWaitsTests
         _mail.Run(1);
 
         Assert.Equal((true, false), (Jobs.WasTakenLate(taken), Jobs.WasTakenLate(stopped)));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(3)]
+    public void A_node_knows_which_cancelled_jobs_run_when_the_cancel_is_confirmed(int furtherNodeCount)
+    {
+        DelayScenario mail = new("one:mail,concurrency:8=work") { Program = static run => run.Duration = TimeSpan.FromSeconds(30) };
+        for (int count = 0; count < furtherNodeCount; count++)
+        {
+            mail.Cluster.Add();
+        }
+
+        mail.Form();
+        List<EventId> ids = [.. Enumerable.Range(0, 12).Select(_ => mail.Send(2).Receipt.Id)];
+        mail.Cluster.RunUntil(() => mail.Runs.Count < 4 ? "too few runs" : null, seconds: 3, step: 0.0001);
+        SimAgent agent = mail.Third.Agent!;
+        IJobQueues jobs = agent.Host.Serf.Jobs;
+        List<EventId> cancelled = ids.FindAll(id => jobs.Find(id)!.Phase == JobPhase.Waiting);
+        List<EventId>? reported = null;
+
+        agent.Enter(_ =>
+        {
+            cancelled.ForEach(id => Assert.Null(jobs.Cancel(id, mail.Now)));
+            jobs.Confirm(_ => reported = cancelled.FindAll(jobs.WasTakenLate), mail.Now, RemovalScope.Backlog);
+        });
+        mail.Run(2);
+
+        List<EventId> begun = cancelled.FindAll(id => mail.Runs.Exists(run => run.Event.Id == id));
+        Assert.NotEmpty(begun);
+        Assert.Equal(begun, reported);
     }
 
     private (int Count, string? Missing) AwaitAllJobs()
