@@ -105,6 +105,16 @@ internal sealed class MemberClocks(NodeContext node, IMemberView members)
         return isNear ? ClockVerdict.Confirmed : ClockVerdict.Unknown;
     }
 
+    /// <summary>Whether a member's clock is too far from the median, as far as this node can tell.</summary>
+    public bool IsOutvoted(ByteString member, Instant now)
+    {
+        NoticeJump(now);
+        _bounds ??= FindBounds();
+        long median = Math.Clamp(_ownLead, MedianWithOwn(_bounds.Value.Lower), MedianWithOwn(_bounds.Value.Upper));
+        return _readings.TryGetValue(member, out Reading reading)
+            && Math.Abs(reading.Middle - median) > ToleranceMilliseconds;
+    }
+
     /// <summary>This node's wall time, or that of the members if they outvote it. Only for pauses.</summary>
     public long AgreedTime(Instant now)
     {

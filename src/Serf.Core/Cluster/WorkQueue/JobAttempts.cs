@@ -229,6 +229,12 @@ internal sealed class JobAttempts(NodeContext node, QueuePeers peers, JobTable t
                 continue;
             }
 
+            // A job that was given back has had no run, and a wrong clock gives no delayed job its first.
+            if (DelayedJobs.AwaitsFirstRun(job, job.State) && Node.Observer.Clocks.IsOutvoted(peer.Member.Name, now))
+            {
+                continue;
+            }
+
             // One whose handler cannot start has failed no job, and would keep this one waiting for ever.
             WorkerEntry worker = peer.Hello.Find(job.Queue.Name)!.Value;
             if (worker.Trouble != HandlerTrouble.Restarting && RankOf(job, peer.Hash, worker.IsBackingOff) < own)

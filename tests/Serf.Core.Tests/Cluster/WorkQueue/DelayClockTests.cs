@@ -179,6 +179,22 @@ public sealed class DelayClockTests
         Assert.Equal([0, 10], mail.StartsOf(job).Select(static seconds => Math.Round(seconds / 60)));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(-1)]
+    public void A_job_that_was_given_back_is_not_left_to_an_outvoted_worker(int hoursAhead)
+    {
+        _mail.Third.Handlers.Add("one:mail=work");
+        _mail.Third.ClockError = hoursAhead * Hour;
+        _mail.Program = run => run.GivesBack = _mail.Runs.Count == 1;
+        _mail.Form();
+        _mail.Send(10);
+
+        _mail.Run(30);
+
+        Assert.Equal([_mail.Worker, _mail.Worker], _mail.Runs.Select(static run => run.Machine));
+    }
+
     [Fact]
     public void Dead_members_do_not_vote()
     {
