@@ -73,7 +73,8 @@ internal sealed class HandlerTarget : FuzzTarget
 
     // The reference parser knows only the words of HashiCorp Serf.
     private static bool IsExtension(string word) =>
-        word.Split(':')[0] is "one" or "no-repeat" or "timeout" or "retries" or "concurrency" or "prefetch" or "fatal";
+        word.Split(':')[0] is "one" or "no-repeat" or "timeout" or "retries" or "concurrency" or "prefetch" or "fatal"
+            or "backoff";
 
     private static void RunExtended(string specification, string command)
     {
