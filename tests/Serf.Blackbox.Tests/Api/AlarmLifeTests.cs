@@ -41,7 +41,7 @@ public sealed class AlarmLifeTests : DeployCluster
         ["a kept event's catch-up fails"] = new(t => t.MissEvent(), "v2 is missing on web2", Missing, "serf rollback app v2", "exit status 1"),
         ["a server lacks the handler"] = new(t => t.LackHandler(), "v1 is missing on web2", Missing, "Add the handler on web2", "no handler"),
         ["a server lacks the signer"] = new(t => t.LackSigner(), "v1 is missing on web2", Missing, "Add the signer on web2", "does not list"),
-        ["a server lacks the files"] = new(t => t.LackFiles(), "v1 is missing on web2", Missing, "deploy again: repeat its command", "no live node has the files"),
+        ["a server lacks the files"] = new(t => t.LackFiles(), "v1 is missing on web2", Missing, "deploy again: " + Repeat, "no live node has the files"),
         ["a command fails, and is dismissed"] = new(t => t.FailCommand(), "failed on web1, web2", Failed, "serf run .* true"),
         ["a command fails, and is repeated"] = new(t => t.FailCommand(), "failed on web1, web2", Failed, Repeat),
         ["a command is refused"] = new(t => t.RefuseCommand(), "has reached only 2 of 3 nodes", Aborted, Repeat, "db: "),
@@ -69,7 +69,7 @@ public sealed class AlarmLifeTests : DeployCluster
 
         string advice = AwaitAlarm(row);
         _mend?.Invoke();
-        if (row.Advice == Repeat)
+        if (row.Advice.EndsWith(Repeat, StringComparison.Ordinal))
         {
             Machine.Succeed(Anna(_web1, _command));
         }

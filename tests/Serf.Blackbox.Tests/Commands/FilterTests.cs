@@ -41,7 +41,7 @@ public sealed class FilterTests : CommandCluster
         (int status, string body) = port.Post("/v1/event/mark?tag=role=web", "");
 
         Assert.All(results, result => AssertEnds(1, "leaves out two", result));
-        Assert.All(results, result => Assert.Contains($"-tag='role={advice}'", result.Output, StringComparison.Ordinal));
+        Assert.All(results, result => Assert.Contains($"-tag='role={advice}'", result.Output + result.Error, StringComparison.Ordinal));
         Assert.Equal(400, status);
         Assert.Contains($"tag=role={advice}", body, StringComparison.Ordinal);
 
