@@ -245,6 +245,12 @@ internal sealed class KeptEvents : NodePart
             return $"a later rollout of '{sent.Name}' is kept, or was deleted";
         }
 
+        // A deploy that waits may never see the claim of a rollback, whose client can end within a second.
+        if (mark.Step == KeepStep.Batch && mark.Serial < entry?.LastRollback?.Keep!.Serial)
+        {
+            return $"a later rollback of '{sent.Name}' has taken over";
+        }
+
         if (entry?.Record?.Signature is not null && sent.Signature is null)
         {
             return $"'{sent.Name}' is kept with a signature, and this is not signed. Use -sign";
