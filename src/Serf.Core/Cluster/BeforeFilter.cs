@@ -7,7 +7,7 @@ namespace Serf.Cluster;
 /// <summary>The filter that carries the deploy's name in a command of <c>-before</c>. Every node matches it.</summary>
 internal static class BeforeFilter
 {
-    private static ReadOnlySpan<byte> Prefix => "serf-before."u8;
+    public static ReadOnlySpan<byte> Prefix => "serf-before."u8;
 
     // It matches a missing tag, like the usual expression.
     private static ReadOnlySpan<byte> Overlap => ".?"u8;

@@ -133,10 +133,20 @@ internal sealed partial class SerfNode
     private void SendKept(ByteString wireName, byte[]? payload, Action<string?> onCompleted, Instant now) =>
         SendUserEvent(wireName.Span, payload, coalesce: false, 0, (_, rejection) => onCompleted(rejection?.Text), now);
 
-    // Most names have no target, and are not parsed.
-    private EventRejection? RejectionOfKept(ReadOnlySpan<byte> wireName, byte[]? payload) =>
-        wireName.IndexOf(KeepMark.TagName.Span) >= 0
-        && new UserEvent(0, ByteString.Copy(wireName), payload, coalesce: false) is { Keep: { } mark } sent
-            ? EventRejection.Invalid(Kept.RejectionOf(sent, mark))
-            : null;
+    private EventRejection? RejectionOfKept(ReadOnlySpan<byte> wireName, byte[]? payload)
+    {
+        // Most names have no target, and are not parsed.
+        if (wireName.IndexOf(KeepMark.TagName.Span) < 0 && wireName.IndexOf(BeforeFilter.Prefix) < 0)
+        {
+            return null;
+        }
+
+        UserEvent sent = new(0, ByteString.Copy(wireName), payload, coalesce: false);
+        if (BeforeFilter.NameIn(sent) is { } deploy)
+        {
+            return EventRejection.Invalid(Kept.RejectionOfMigration(deploy));
+        }
+
+        return sent.Keep is { } mark ? EventRejection.Invalid(Kept.RejectionOf(sent, mark)) : null;
+    }
 }

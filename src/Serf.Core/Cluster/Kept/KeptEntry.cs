@@ -135,6 +135,23 @@ internal sealed class KeptEntry(ByteString name)
     /// <returns>Null unless a version with this content is remembered.</returns>
     public UserEvent? Find(ulong content) => Versions.Find(one => ContentHash.OfVersion(one) == content);
 
+    /// <returns>What has come after the rollout of this step, and ends it; null for nothing.</returns>
+    public string? ReplacementOf(KeepMark step)
+    {
+        if (step.Serial < Serial)
+        {
+            return $"a later rollout of '{name}' is kept, or was deleted";
+        }
+
+        // A deploy that waits may never see the claim of a rollback, whose client can end within a second.
+        if (step.Step == KeepStep.Batch && step.Serial < LastRollback?.Keep!.Serial)
+        {
+            return $"a later rollback of '{name}' has taken over";
+        }
+
+        return null;
+    }
+
     public bool Has(EventId id) => Versions.Exists(one => one.Id == id)
         || Deletion?.Id == id || LastDeploy?.Id == id || LastRollback?.Id == id;
 

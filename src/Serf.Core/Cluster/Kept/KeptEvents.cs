@@ -240,15 +240,9 @@ internal sealed class KeptEvents : NodePart
         KeptEntry? entry = Table.Find(sent.Name);
         bool signsAgain = mark.Step == KeepStep.Record && entry?.Before is { } before
             && mark.Serial == before.Keep!.Serial + 1 && entry.Find(ContentHash.OfVersion(sent)) == before;
-        if (mark.Serial < entry?.Serial && !signsAgain)
+        if (!signsAgain && entry?.ReplacementOf(mark) is { } replacement)
         {
-            return $"a later rollout of '{sent.Name}' is kept, or was deleted";
-        }
-
-        // A deploy that waits may never see the claim of a rollback, whose client can end within a second.
-        if (mark.Step == KeepStep.Batch && mark.Serial < entry?.LastRollback?.Keep!.Serial)
-        {
-            return $"a later rollback of '{sent.Name}' has taken over";
+            return replacement;
         }
 
         if (entry?.Record?.Signature is not null && sent.Signature is null)
@@ -272,6 +266,18 @@ internal sealed class KeptEvents : NodePart
         }
 
         return Table.RefusalOfName(sent);
+    }
+
+    /// <returns>Null unless this node would send no batch of the deploy whose <c>-before</c> this is.</returns>
+    public string? RejectionOfMigration(ByteString name)
+    {
+        if (Table.Find(name) is not { } entry)
+        {
+            return null;
+        }
+
+        // The command has no serial, but none is above that of the last deploy. A deletion removes that attempt.
+        return entry.ReplacementOf(new(KeepStep.Batch, entry.LastDeploy?.Keep!.Serial ?? 0));
     }
 
     public override void Advance(Instant now)

@@ -42,6 +42,24 @@ public sealed class StepOrderTests
     }
 
     [Theory]
+    [InlineData("Attempt", 30, "a later rollback of 'app' has taken over")]
+    [InlineData("Record", 30, "a later rollout of 'app' is kept, or was deleted")]
+    [InlineData("Deletion", 30, "a later rollout of 'app' is kept, or was deleted")]
+    [InlineData("Attempt", 15, null)]
+    [InlineData("Record", 15, null)]
+    [InlineData("Deletion", 15, null)]
+    public void No_migration_runs_for_a_deploy_that_has_been_replaced(string step, ulong serial, string? refusal)
+    {
+        Assert.Null(Send(KeepStep.Attempt, serial: 20, "v2"));
+        Assert.Null(Send(Enum.Parse<KeepStep>(step), serial, "v1", isRollback: true));
+        byte[] command = ByteText.ToBytes("migrate");
+        EventTarget before = EventTarget.Of([], [BeforeFilter.Of(_app.Name, overlaps: false)]).With(new RemoteCommand(60));
+
+        Assert.Equal(refusal, Send(Signed(RemoteCommand.EventName, before, command), command));
+        Assert.Equal(refusal is null, _agent.Machine.Runs.Exists(static run => run.Event.Role == EventRole.Command));
+    }
+
+    [Theory]
     [InlineData(15, true)]
     [InlineData(30, false)]
     public void A_repeat_that_is_later_than_a_deletion_is_a_first_rollout(ulong deletion, bool isUnfinished)
@@ -61,22 +79,26 @@ public sealed class StepOrderTests
         byte[] payload = ByteText.ToBytes(version);
         EventTarget target = EventTarget.Of([], []).With(new KeepMark(step, serial)).With(new RemoteCommand(60))
             .With(new KeptDetails { Label = version, FirstSerial = 1, IsRollback = isRollback });
-        ByteString name = step == KeepStep.Batch
-            ? WireNameOfBatch(target, payload)
-            : _app.WireNameOf(target, payload, _agent.WallTime, SimSigner.Key);
+        if (step != KeepStep.Batch)
+        {
+            return Send(_app.WireNameOf(target, payload, _agent.WallTime, SimSigner.Key), payload);
+        }
+
+        EventTarget batch =
+            target.ForBatch([ByteString.FromText(_agent.Machine.Name)], new(0, serial), new BatchPlan(1, Health: null));
+        return Send(Signed(_app.Name, batch, payload), payload);
+    }
+
+    private string? Send(ByteString wireName, byte[] payload)
+    {
         string? refusal = "no answer";
-        _agent.Send(name, payload, coalesce: false, (_, error) => refusal = error);
+        _agent.Send(wireName, payload, coalesce: false, (_, error) => refusal = error);
         _cluster.Run(10);
         return refusal;
     }
 
-    private ByteString WireNameOfBatch(EventTarget step, byte[] payload)
-    {
-        EventTarget batch = step.ForBatch(
-            [ByteString.FromText(_agent.Machine.Name)], new(0, step.Keep!.Serial), new BatchPlan(1, Health: null));
-        SentRollout rollout = new(new RolloutOptions(_app.Name, batch, payload, new(1)));
-        return rollout.WireNameOf(batch, payload, _agent.WallTime);
-    }
+    private ByteString Signed(ByteString name, EventTarget target, byte[] payload) =>
+        new SentRollout(new RolloutOptions(name, target, payload, new(1))).WireNameOf(target, payload, _agent.WallTime);
 
     private sealed class GoodRuns : AgentObserver
     {
