@@ -107,6 +107,47 @@ public class CatchUpTests
         Assert.Equal(1, _node.CountOf("user missed"));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void What_a_new_member_has_overheard_before_its_join_overtakes_no_missed_event(bool isRestarted)
+    {
+        // The members still gossip to the address of a machine that is replaced.
+        SerfHost replaced = _world.Add("n2", _options, _swim, store: new MemoryDirectory());
+        replaced.Join([_peer]);
+        _world.Run(6);
+        _world.Kill(replaced);
+        MemoryDirectory folder = new();
+        SerfHost late = _world.Add("n2", _options, _swim, replaced.Address, store: folder);
+        _world.Net.StreamPasses = (_, _) => false;
+        _peer.BeginEvent("first", "");
+        _world.Run(1);
+        _world.Kill(_node);
+        _world.Net.PacketPasses = (_, _) => false;
+        _peer.BeginEvent("second", "");
+        _world.Run(2);
+        _world.Net.PacketPasses = (_, _) => true;
+        _peer.BeginEvent("third", "");
+        _world.Run(1);
+
+        _world.Net.StreamPasses = (_, _) => true;
+        late.Join([_peer], ignoreOld: true);
+        _world.Run(10);
+        Assert.Equal(["user first", "user third"], UserEventsOf(late));
+        if (isRestarted)
+        {
+            _world.Kill(late);
+            late = _world.Add("n2", _options, _swim, late.Address, store: folder);
+            late.Join([_peer]);
+            _world.Run(6);
+        }
+
+        _node = _world.Add("n1", _options, _swim, _node.Address, store: _folder);
+        _node.Join([late]);
+        _world.Run(10);
+        Assert.Equal(["user second", "user third"], UserEventsOf(_node));
+    }
+
     [Fact]
     public void A_peer_that_shares_only_the_end_of_a_block_does_not_keep_a_node_from_fetching_the_rest()
     {
@@ -357,6 +398,9 @@ public class CatchUpTests
         _world.Run(3);
         return (node, folder);
     }
+
+    private static IEnumerable<string> UserEventsOf(SerfHost host) =>
+        host.Events.Where(line => line.StartsWith("user", StringComparison.Ordinal));
 
     private static void Damage(MemoryDirectory folder)
     {
