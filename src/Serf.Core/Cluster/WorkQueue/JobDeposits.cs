@@ -107,7 +107,7 @@ internal sealed class JobDeposits(
         in EventOrder order, EventReceipt receipt, EventRejection? rejection,
         Action<EventReceipt, EventRejection?> onCompleted)
     {
-        if (rejection is not null || !Concerns(order.WireName.Span))
+        if (rejection is not null || !MustWait(order, receipt))
         {
             onCompleted(receipt, rejection);
             return;
@@ -142,6 +142,12 @@ internal sealed class JobDeposits(
 
     public override void Advance(Instant now)
     {
+        // A disk that works again has taken all that was in memory.
+        if (writer is { KeepsInMemory: false })
+        {
+            _ = End(static _ => true, isStored: true);
+        }
+
         // A job that has run needs no store, and may be gone from it.
         _ = End(wait => table.Completions.Contains(wait.Id), isStored: true);
         _ = End(wait => wait.Until <= now, isStored: false);
@@ -179,6 +185,19 @@ internal sealed class JobDeposits(
 
         return ids;
     }
+
+    private bool MustWait(in EventOrder order, EventReceipt receipt)
+    {
+        // A repeat must not overtake the first request, which may go on to wait for a copy of its payload.
+        if (receipt.IsRepeat && IsAwaited(receipt.Id))
+        {
+            return true;
+        }
+
+        return Concerns(order.WireName.Span);
+    }
+
+    private bool IsAwaited(EventId job) => _waits.Exists(wait => wait.Id == job);
 
     private void Schedule() => DueAt = _waits.Count == 0 ? Instant.Never : Instant.Min(_askAt, _waits[0].Until);
 

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Primitives;
@@ -93,6 +94,46 @@ public sealed class JobDepositTests
     }
 
     [Fact]
+    [Trait("Category", "Long")]
+    public void A_job_needs_no_member_once_its_own_disk_has_taken_it()
+    {
+        Form(hasFullDisk: true, fullSeconds: 2);
+        _mail.Cluster.Isolate([_mail.Sender.Slot], seconds: 60);
+
+        SentJob job = _mail.Send(0);
+        Assert.InRange((_mail.Now - job.CalledAt).TotalSeconds, 2, 8);
+        _mail.Sender.Agent!.Kill(isPowerLost: true);
+        _mail.Cluster.Start(_mail.Sender);
+        _mail.Run(150);
+
+        Assert.Single(_mail.StartsOf(job));
+    }
+
+    // The repeat of a large job would otherwise be confirmed while only the sender has the payload.
+    [Theory]
+    [InlineData(10)]
+    [InlineData(50_000)]
+    public void A_repeat_that_finds_room_on_the_disk_does_not_overtake_the_first_request(int size)
+    {
+        Form(hasFullDisk: true, fullSeconds: 0.3);
+        _mail.Worker.Agent!.Freeze(1.5);
+        _mail.Third.Agent!.Freeze(1.5);
+        EventOrder order = _mail.Order(0) with { Key = ByteString.FromText("key"), Payload = new byte[size] };
+        List<(bool IsRepeat, string? Error)> answers = [];
+
+        for (int count = 0; count < 2; count++)
+        {
+            _mail.Sender.Agent!.Enter(node => node.Send(
+                order, (receipt, rejection) => answers.Add((receipt.IsRepeat, rejection?.Text)), _mail.Now));
+            _mail.Run(0.7);
+        }
+
+        Assert.True(size < Limits.UserEventSizeMax || answers.Count == 0, "No member has fetched the payload");
+        _mail.Run(3);
+        Assert.Equal([(false, null), (true, null)], answers);
+    }
+
+    [Fact]
     public void A_stop_answers_the_jobs_that_wait()
     {
         Form(hasFullDisk: false);
@@ -105,7 +146,7 @@ public sealed class JobDepositTests
         Assert.Contains("no member has confirmed", error, StringComparison.Ordinal);
     }
 
-    private void Form(bool hasFullDisk)
+    private void Form(bool hasFullDisk, double fullSeconds = 300)
     {
         _mail.Sender.HasDefaultStore = hasFullDisk;
         if (!hasFullDisk)
@@ -117,7 +158,7 @@ public sealed class JobDepositTests
         Assert.True(_mail.Sender.Agent!.Host.Serf.Jobs.IsQueue(Queue));
         if (hasFullDisk)
         {
-            _mail.Sender.FillDisk(DiskParts.Store, 300);
+            _mail.Sender.FillDisk(DiskParts.Store, fullSeconds);
         }
     }
 }
