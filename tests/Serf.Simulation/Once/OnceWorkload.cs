@@ -20,8 +20,10 @@ internal sealed class OnceWorkload : Workload
     // The voters at the first start of each key. They only tell what a campaign has covered.
     private readonly Dictionary<string, VoterSet> _firstVoters = [];
 
-    // The lasting machines that have been voters, those that have retired in order, and those that have known a set.
-    private readonly HashSet<Machine> _servers = [];
+    // The lasting machines that have been voters, each with the lineage in which it was.
+    private readonly HashSet<(Machine Machine, ulong Lineage)> _servers = [];
+
+    // The machines that have retired in order, and those that have known a set.
     private readonly HashSet<Machine> _retired = [];
     private readonly HashSet<Machine> _knowingSet = [];
     private int _keyCount;
@@ -89,11 +91,12 @@ internal sealed class OnceWorkload : Workload
 
     public override void OnAgentEnding(SimAgent agent, bool isPowerLost)
     {
-        // A renamed voter is removed first, and added again later.
-        _servers.UnionWith((agent.Votes?.Set?.Voters ?? []).Select(MachineOf)
-            .Where(static one => one is { Lifetime: NodeLifetime.Lasting, ChangesName: false }));
-        if (agent.Votes?.Set is not null)
+        if (agent.Votes?.Set is { } set)
         {
+            // A renamed voter is removed first, and added again later.
+            _servers.UnionWith(set.Voters.Select(MachineOf)
+                .Where(static one => one is { Lifetime: NodeLifetime.Lasting, ChangesName: false })
+                .Select(server => (server, set.Lineage)));
             _knowingSet.Add(agent.Machine);
         }
 
@@ -121,9 +124,12 @@ internal sealed class OnceWorkload : Workload
             return $"the voters {VoterMajority.LatestOf(books)} need a reset";
         }
 
-        // The set does not shrink when lasting servers stop.
+        // The set does not shrink when lasting servers stop. Those that have voted apart from it were never its own.
         int goneCount = Cluster.Machines.Count(static machine => machine.IsRetired);
-        if (2 * goneCount < Math.Min(_servers.Count, Limits.VoterCountMax))
+        int serverCount = VoterMajority.LatestOf(books) is { } latest
+            ? _servers.Count(server => server.Lineage == latest.Lineage)
+            : _servers.DistinctBy(static server => server.Machine).Count();
+        if (2 * goneCount < Math.Min(serverCount, Limits.VoterCountMax))
         {
             return $"the voters {VoterMajority.LatestOf(books)} need a reset, although most servers live";
         }
