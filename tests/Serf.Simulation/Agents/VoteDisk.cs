@@ -25,6 +25,8 @@ internal sealed class VoteDisk(SimCluster cluster) : IStateDirectory
     /// <summary>The disk reports a write as synced a second before it is.</summary>
     public bool Lies { get; set; }
 
+    public double WriteSecondsMin { get; set; } = 0.0001;
+
     public double WriteSecondsMax { get; set; } = 0.005;
 
     /// <summary>Nothing in the file can be read any more.</summary>
@@ -53,7 +55,7 @@ internal sealed class VoteDisk(SimCluster cluster) : IStateDirectory
         {
             _work = work;
             cluster.After(
-                cluster.Random.Between(0.0001, WriteSecondsMax),
+                cluster.Random.Between(WriteSecondsMin, WriteSecondsMax),
                 () => host.Enter(() => onCompleted(IsFull ? TearWrite() : FinishWrite(), cluster.World.Now)));
         };
     }

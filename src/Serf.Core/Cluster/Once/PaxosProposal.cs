@@ -83,8 +83,8 @@ internal sealed class PaxosProposal(Winner proposal, OnceParameters parameters, 
     /// <summary>Called with the chosen change, for a call that changes the voters.</summary>
     public Action<Winner, Instant>? Decided { get; init; }
 
-    /// <summary>Asked before the call proposes a winner that a voter has accepted. False ends the call.</summary>
-    public Func<Winner, Instant, bool>? MayComplete { get; init; }
+    /// <summary>Asked before the call proposes a winner. False ends it, and null waits for more promises.</summary>
+    public Func<Winner, Instant, bool?>? MayPropose { get; set; }
 
     /// <summary>The voters that are asked; null while there is no agreed set.</summary>
     public VoterSet? Set { get; private set; }
@@ -147,6 +147,8 @@ internal sealed class PaxosProposal(Winner proposal, OnceParameters parameters, 
 
     public bool IsGranted(in Vote response) =>
         Wanted.Accepted == default ? response.Promised == Wanted.Promised : response.Accepted == Wanted.Accepted;
+
+    public bool IsGrantedBy(ByteString voter) => Responses.GetValueOrDefault(voter) is { } last && IsGranted(last.Vote);
 
     /// <summary>Asserts that the call uses only its own ballots, and counts only the voters of its set.</summary>
     public void Verify()

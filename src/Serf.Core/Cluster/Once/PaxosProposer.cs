@@ -25,6 +25,9 @@ internal sealed class PaxosProposer(
     // A promise, an acceptance and the announcement.
     private const int RoundTripsPerCall = 3;
 
+    // From this round on, the proposer of a change is as patient as any call.
+    private const ulong PatientRound = 10;
+
     private static readonly TimeSpan _changeTimeout = TimeSpan.FromSeconds(5);
 
     private readonly List<PaxosProposal> _calls = [];
@@ -49,13 +52,14 @@ internal sealed class PaxosProposer(
 
     /// <summary>Proposes to add or remove a voter. The voters may choose another node's proposal.</summary>
     /// <param name="isWanted">False withdraws the proposal. If a voter has accepted it, it may still be chosen.</param>
-    /// <param name="mayComplete">
-    /// Gets a change that a voter has accepted earlier, which must be proposed instead. False withdraws the proposal.
+    /// <param name="mayPropose">
+    /// Gets this change, or one that a voter has accepted earlier and that must be proposed instead, and who has
+    /// promised the ballot. False withdraws the proposal, and null waits for more promises.
     /// </param>
     /// <param name="onCompleted">Runs when the set has changed, or after a withdrawal or a timeout.</param>
     public void Propose(
-        Voter change, Func<bool> isWanted, Func<Voter, Instant, bool> mayComplete, Action<Instant> onCompleted,
-        Instant now)
+        Voter change, Func<bool> isWanted, Func<Voter, Predicate<Voter>, Instant, bool?> mayPropose,
+        Action<Instant> onCompleted, Instant now)
     {
         Invariant.Holds(!IsChanging, "a node proposes one change at a time");
         VoterSet set = store.Set!;
@@ -64,11 +68,9 @@ internal sealed class PaxosProposer(
         OnceParameters parameters =
             new(default, 0, TimeSpan.FromSeconds(OnceCoordinator.KeepSecondsMax), _changeTimeout + TravelTime);
         OnceClient client = new(() => store.Set == set && isWanted(), _ => Node.Later(onCompleted));
-        PaxosProposal call = new(new Winner(change.Id, change.Name), parameters, client, now)
-        {
-            Decided = Apply,
-            MayComplete = (winner, at) => mayComplete(new Voter(winner.Node, winner.Call), at),
-        };
+        PaxosProposal call = new(new Winner(change.Id, change.Name), parameters, client, now) { Decided = Apply };
+        call.MayPropose = (winner, at) =>
+            mayPropose(new Voter(winner.Node, winner.Call), voter => call.IsGrantedBy(voter.Name), at);
         Begin(call, now);
 
         void Apply(Winner winner, Instant at)
@@ -149,8 +151,7 @@ internal sealed class PaxosProposer(
         foreach (Voter voter in call.Set?.Voters ?? [])
         {
             TimeSpan delay = peers.RetryDelay(voter.Name, call.SendCount);
-            bool hasGranted = call.Responses.GetValueOrDefault(voter.Name) is { } last && call.IsGranted(last.Vote);
-            if (voter.Name == Node.Name || hasGranted)
+            if (voter.Name == Node.Name || call.IsGrantedBy(voter.Name))
             {
                 continue;
             }
@@ -214,17 +215,23 @@ internal sealed class PaxosProposer(
         {
             // A winner that any voter has accepted may have started already.
             Winner winner = latest.Accepted == default ? call.Proposal : latest.Winner;
-            if (winner != call.Proposal && call.MayComplete?.Invoke(winner, now) == false)
+            bool? mayPropose = call.MayPropose is null ? true : call.MayPropose(winner, now);
+            if (mayPropose == false)
             {
                 End(call, new OnceResult(OnceOutcome.NoMajority, ""), now);
                 return true;
             }
 
-            call.Want(new Vote(own, own, winner), now);
+            if (mayPropose == true)
+            {
+                call.Want(new Vote(own, own, winner), now);
+                return false;
+            }
         }
-        else if (rival.IsAbove(own) && call.OutbidAt == Instant.Never)
+
+        if (rival.IsAbove(own) && call.OutbidAt == Instant.Never)
         {
-            TimeSpan timeout = call.Parameters.Key.IsEmpty ? PaxosProposal.Timeout / 10 : PaxosProposal.Timeout;
+            TimeSpan timeout = PatienceWith(rival, call);
             call.OutbidAt = now + timeout + TravelTime + Node.Random.NextDelay(timeout + TravelTime);
         }
         else if (rival.IsAbove(own) && call.OutbidAt <= now && HasMajority(call, static _ => true))
@@ -234,6 +241,12 @@ internal sealed class PaxosProposer(
 
         return false;
     }
+
+    // A leaving voter waits for a change, so its proposers are brisk. But each round is a ballot that was outbid,
+    // perhaps only because a disk is slow.
+    private static TimeSpan PatienceWith(Ballot rival, PaxosProposal call) => call.Parameters.Key.IsEmpty
+        ? PaxosProposal.Timeout * Math.Min(rival.Round, PatientRound) / PatientRound
+        : PaxosProposal.Timeout;
 
     /// <returns>The vote with the highest accepted ballot, and the highest promise in the answers.</returns>
     private (Vote Latest, Ballot Rival) HighestOf(PaxosProposal call)

@@ -32,7 +32,7 @@ internal sealed class VoterReconfiguration(
     private Instant _wantedSince = Instant.Never;
     private Instant _silentSince = Instant.Never;
     private Instant _askAt;
-    private bool _isProposing;
+    private Proposal? _proposal;
 
     // A change that a voter has accepted, and that this node has declined to complete.
     private InterruptedChange? _interrupted;
@@ -58,8 +58,14 @@ internal sealed class VoterReconfiguration(
     public override void Advance(Instant now)
     {
         DueAt = Instant.Never;
-        if (!gossip.Votes || _isProposing)
+        if (!gossip.Votes)
         {
+            return;
+        }
+
+        if (_proposal is not null)
+        {
+            RenewStatuses(_proposal, now);
             return;
         }
 
@@ -90,21 +96,22 @@ internal sealed class VoterReconfiguration(
         {
             DueAt = Instant.Min(DueAt, turnAt);
         }
-        else if (_interrupted is { } interrupted && interrupted.Set == set
-            && MayCostMajority(set, interrupted.Change, now))
+        else if (InterruptedIn(set) is { } interrupted && !IsNoLoss(set, interrupted.Change, now)
+            && !MostAnswer(set.Next(interrupted.Change), now))
         {
             AwaitMajority(interrupted, now);
         }
         else if (Choose(set, candidates, improvements, turnAt, now) is { } change)
         {
-            _isProposing = true;
-
             // A proposal may wait seconds for a majority, and further voters may retire meanwhile.
-            bool isOptional = improvements.Contains(change) && OutlastsDepartures(set.Next(change), now);
+            VoterSet next = set.Next(change);
+            bool isOptional = improvements.Contains(change) && OutlastsDepartures(next, now);
+            _proposal = new Proposal(set, change, NeedsMajority: isOptional && MostAnswer(next, now));
+            RenewStatuses(_proposal, now);
             proposer.Propose(
                 change,
-                () => !isOptional || OutlastsDepartures(set.Next(change), Node.Swim.Now),
-                (earlier, at) => MayComplete(set, earlier, at),
+                () => !isOptional || OutlastsDepartures(next, Node.Swim.Now),
+                MayPropose,
                 EndProposal,
                 now);
         }
@@ -112,38 +119,66 @@ internal sealed class VoterReconfiguration(
 
     // The end of a proposal is reported as later work.
     public override void Verify() => Invariant.Holds(
-        _isProposing == proposer.IsChanging || Node.HasLaterWork, "changes wait only for a proposal in progress");
+        (_proposal is not null) == proposer.IsChanging || Node.HasLaterWork,
+        "changes wait only for a proposal in progress");
 
     private void EndProposal(Instant now)
     {
-        _isProposing = false;
+        _proposal = null;
         DueAt = now;
     }
 
-    // The earlier change may have been chosen, so no other may take its place. But its reason may be long gone.
-    private bool MayComplete(VoterSet set, Voter earlier, Instant now)
+    // A change that was chosen for the majority that it leaves needs that majority's promises. A recent status is too
+    // little: its sender may have stopped since, and the voter that is to go may have promised in its place.
+    private bool? MayPropose(Voter change, Predicate<Voter> hasPromised, Instant now)
     {
-        // It was checked just before this proposal. On slow disks, those answers are no longer recent.
-        bool isChecked = _interrupted is { } known && known.Set == set && known.Change == earlier;
-        if (isChecked || !MayCostMajority(set, earlier, now))
+        (VoterSet set, Voter own, bool needsMajority) = _proposal!;
+        VoterSet next = set.Next(change);
+
+        // Another change may have been chosen, so none may take its place. But its reason may be long gone.
+        if (change == own ? !needsMajority : IsNoLoss(set, change, now))
         {
             return true;
         }
 
-        _interrupted = new InterruptedChange(set, earlier);
+        // A voter that is being added gets no ballot.
+        if (VoterRoster.HasMajority(next, voter => set.Has(voter) ? hasPromised(voter) : roster.Answers(voter, now)))
+        {
+            return true;
+        }
+
+        if (VoterRoster.HasMajority(next, voter => hasPromised(voter) || roster.Answers(voter, now)))
+        {
+            return null;
+        }
+
+        if (change != own && InterruptedIn(set)?.Change != change)
+        {
+            _interrupted = new InterruptedChange(set, change);
+        }
+
         return false;
     }
 
-    private bool MayCostMajority(VoterSet set, Voter change, Instant now)
+    // On slow disks, a promise takes longer than a status lasts.
+    private void RenewStatuses(Proposal proposal, Instant now)
     {
-        // A voter that is down or is going would soon be of no use to the present set either.
-        if (set.Has(change) && !roster.With(VoterStanding.Alive, now).Contains(change))
+        InterruptedChange? interrupted = InterruptedIn(proposal.Set);
+        if (proposal.NeedsMajority || interrupted is not null)
         {
-            return false;
+            gossip.Ask(new List<Voter>(proposal.Set.Next(interrupted?.Change ?? proposal.Change).Voters), now);
+            DueAt = Instant.Min(DueAt, now + _silentInterval);
         }
-
-        return !VoterRoster.HasMajority(set.Next(change), voter => roster.Answers(voter, now));
     }
+
+    private InterruptedChange? InterruptedIn(VoterSet set) => _interrupted?.Set == set ? _interrupted : null;
+
+    // It removes a voter that is down or is going, and would soon be of no use to the present set either.
+    private bool IsNoLoss(VoterSet set, Voter change, Instant now) =>
+        set.Has(change) && !roster.With(VoterStanding.Alive, now).Contains(change);
+
+    private bool MostAnswer(VoterSet set, Instant now) =>
+        VoterRoster.HasMajority(set, voter => roster.Answers(voter, now));
 
     private void AwaitMajority(InterruptedChange interrupted, Instant now)
     {
@@ -232,8 +267,7 @@ internal sealed class VoterReconfiguration(
         }
 
         improvements = improvements.FindAll(change => OutlastsDepartures(set.Next(change), now));
-        int index = improvements.FindIndex(
-            change => VoterRoster.HasMajority(set.Next(change), voter => roster.Answers(voter, now)));
+        int index = improvements.FindIndex(change => MostAnswer(set.Next(change), now));
         if (index >= 0)
         {
             // A departing voter that is silent goes before one that may return. The same voters answer afterwards.
@@ -287,6 +321,9 @@ internal sealed class VoterReconfiguration(
         bool isAwaited = silent.Exists(voter => now < _silentSince + (2 * peers.PatienceWith(voter.Name)));
         DueAt = Instant.Min(DueAt, now + (isAwaited ? peers.AskInterval : _silentInterval));
     }
+
+    /// <param name="NeedsMajority">The change is worth making only if a majority of the resulting set is up.</param>
+    private sealed record Proposal(VoterSet Set, Voter Change, bool NeedsMajority);
 
     private sealed class InterruptedChange(VoterSet set, Voter change)
     {

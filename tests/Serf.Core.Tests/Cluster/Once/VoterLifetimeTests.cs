@@ -156,6 +156,37 @@ public sealed class VoterLifetimeTests
     }
 
     [Fact]
+    public void No_replacement_counts_on_a_voter_that_has_died_since_its_last_answer()
+    {
+        Machine[] voters = VotersAmong(Form(7));
+        voters[4].Leave();
+        _cluster.RunUntil(
+            () => voters[0].Agent!.Votes!.Find(default) == default ? "no change is proposed" : null, step: 0.0001);
+
+        // The first two and the last can decide the removal of the last, which leaves two of four.
+        voters[2].Kill();
+        voters[3].Kill();
+        _cluster.RunUntil(() => voters[4].Agent is null ? null : "it does not stop");
+        Start(voters[4]);
+
+        Assert.Equal(OnceOutcome.Won, Call(voters[0], "key").Outcome);
+    }
+
+    [Fact]
+    public void Proposers_do_not_outbid_each_other_for_ever_if_a_change_needs_a_slow_disk()
+    {
+        Machine[] servers = Form(7);
+        Machine[] voters = VotersAmong(servers);
+        Array.ForEach(voters[2..4], static one => (one.Votes.WriteSecondsMin, one.Votes.WriteSecondsMax) = (0.4, 0.4));
+
+        voters[4].Leave();
+        _cluster.Run(30);
+
+        Assert.Equal(5, voters[0].Set!.Voters.Length);
+        Assert.DoesNotContain(voters[4], VotersAmong(servers));
+    }
+
+    [Fact]
     public void An_interrupted_removal_of_a_voter_that_is_back_waits_while_it_would_cost_the_majority()
     {
         Machine[] servers = FormWithInterruptedRemovalOfLast();
@@ -335,6 +366,12 @@ public sealed class VoterLifetimeTests
 
         Start([.. _cluster.Machines]);
         return [.. _cluster.Machines];
+    }
+
+    private static Machine[] VotersAmong(Machine[] servers)
+    {
+        VoterSet set = Array.Find(servers, static server => server.Agent is not null)!.Set!;
+        return Array.FindAll(servers, server => set.Voters.Any(voter => $"{voter.Name}" == server.Name));
     }
 
     // The power fails when only the first of five voters has accepted the removal of the last. All start again.
