@@ -86,6 +86,9 @@ internal sealed class SimWorld
     /// <summary>False while a test counts the work of the nodes, to which verifying would add.</summary>
     public bool Verifies { get; set; } = true;
 
+    /// <summary>The disks of agents that start from now on stall now and then.</summary>
+    public bool DisksStall { get; set; } = true;
+
     /// <summary>The log goes to the terminal.</summary>
     public bool IsReplay => Log == Print;
 

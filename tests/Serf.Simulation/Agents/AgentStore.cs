@@ -45,6 +45,9 @@ internal sealed class AgentStore : IKeptHost, IStoreRunner, IStoredResults
     /// <summary>How often the files were searched for the runs of an event.</summary>
     public int SearchCount { get; private set; }
 
+    /// <inheritdoc cref="Lane.StalledTime"/>
+    public TimeSpan StalledTime => _thread.StalledTime;
+
     /// <summary>The node and the handlers exist now.</summary>
     public void Start()
     {

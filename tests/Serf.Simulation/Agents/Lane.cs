@@ -12,10 +12,15 @@ internal sealed class Lane(SimWorld world, SimHost host, TimeSpan delayMax, Time
 
     private readonly Queue<Action> _waiting = [];
     private Instant _lastAt;
+    private Instant _stallEnd;
+    private TimeSpan _stallSum;
+
+    /// <summary>The time that it has spent in the stalls that the seed has drawn.</summary>
+    public TimeSpan StalledTime => _stallSum - (Instant.Max(_stallEnd, world.Now) - world.Now);
 
     /// <summary>To a thread that waits for a disk.</summary>
     public static Lane ToDisk(SimWorld world, SimHost host) =>
-        new(world, host, TimeSpan.FromMilliseconds(2), TimeSpan.FromMilliseconds(700));
+        new(world, host, TimeSpan.FromMilliseconds(2), TimeSpan.FromMilliseconds(world.DisksStall ? 700 : 2));
 
     /// <summary>To the thread of the node or of the handlers.</summary>
     public static Lane ToThread(SimWorld world, SimHost host) =>
@@ -24,8 +29,14 @@ internal sealed class Lane(SimWorld world, SimHost host, TimeSpan delayMax, Time
     public void Post(Action work)
     {
         _waiting.Enqueue(work);
-        TimeSpan longest = _waiting.Count == 1 && world.Random.Below(StallShare) == 0 ? stallMax : delayMax;
-        _lastAt = Instant.Max(_lastAt, world.Now + world.Random.Between(TimeSpan.Zero, longest));
+        bool stalls = _waiting.Count == 1 && world.Random.Below(StallShare) == 0;
+        TimeSpan delay = world.Random.Between(TimeSpan.Zero, stalls ? stallMax : delayMax);
+        if (stalls)
+        {
+            (_stallEnd, _stallSum) = (world.Now + delay, _stallSum + delay);
+        }
+
+        _lastAt = Instant.Max(_lastAt, world.Now + delay);
         world.ScheduleAt(_lastAt, () => host.Enter(() => _waiting.Dequeue()()));
     }
 

@@ -79,6 +79,9 @@ internal sealed class LinkWorld : AgentObserver, IResultSink
         _count = Math.Clamp((int)(4 * _rate / PayloadSize), 700, 7000) * PayloadSize / _payloadSize;
         _cluster = new SimCluster(SimCluster.NewWorld(seed, machineCountMax: 3, logs: logs)) { Sights = sights };
         _cluster.Observers.Add(this);
+
+        // A stall is taken off the time even if nothing has waited for it. So every other round has none.
+        World.DisksStall = seed / (ulong)KindCount % 2 == 0;
         _link = World.Network.Shape(slot: 2, _rate, _roundTrip);
         World.Log += (host, level, text) =>
         {
@@ -95,6 +98,11 @@ internal sealed class LinkWorld : AgentObserver, IResultSink
     private SimAgent Sender => _cluster.Machines[0].Agent!;
 
     private Machine Distant => _cluster.Machines[2];
+
+    // An event is sent only once it is synced, and delivered only once it is written. So no node can make up for the
+    // stalls that the seed draws for the disks at both ends, and their sum has no bound.
+    private TimeSpan StalledTime =>
+        World.DisksStall ? Sender.Store!.StalledTime + (Distant.Agent?.Store!.StalledTime ?? default) : default;
 
     /// <returns>Null, or what went wrong.</returns>
     public string? Run() => Scenarios.Run("-links", _seed, Play);
@@ -238,10 +246,11 @@ internal sealed class LinkWorld : AgentObserver, IResultSink
     private void Measure(LinkCost limit, Action begin, Func<bool> isDone)
     {
         (long size, Instant start, long dialCount) = (_link.CarriedSize, World.Now, World.Network.DialCount);
+        TimeSpan stalledBefore = StalledTime;
         Sender.Note($"begins {this}");
         begin();
         _cluster.RunUntil(() => isDone() || World.Now > start + (4 * limit.Time) ? null : "", seconds: 3600);
-        TimeSpan time = World.Now - start;
+        TimeSpan time = World.Now - start - (StalledTime - stalledBefore);
 
         // Needless requests may still be open.
         _cluster.Run(8);
