@@ -53,6 +53,7 @@ internal sealed class ClaimApplier(SwimContext node, GossipQueue queue)
         node.Members.CountChange(member);
         if (wasGone)
         {
+            node.Requests.RecordReturn(address);
             node.Observer.MemberJoined(member, now);
         }
         else if (isMetaNew)

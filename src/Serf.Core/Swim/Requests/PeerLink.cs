@@ -13,7 +13,7 @@ internal sealed class PeerLink
     /// <summary>When a packet last came in answer to one of this node.</summary>
     public Instant AnsweredAt { get; set; } = Instant.LongAgo;
 
-    /// <summary>The pings since then.</summary>
+    /// <summary>The pings since then, or since the member has returned.</summary>
     public int UnansweredCount { get; set; }
 
     /// <summary>When the first of those was sent.</summary>

@@ -152,6 +152,16 @@ internal sealed class RequestPolicy(SwimContext node)
         }
     }
 
+    /// <summary>A member is back. The pings that it has missed do not show that packets are blocked.</summary>
+    public void RecordReturn(in NodeAddress peer)
+    {
+        // They do if it answered over TCP meanwhile.
+        if (_links.TryGetValue(peer, out PeerLink? link) && link.StreamAnsweredAt <= link.AnsweredAt)
+        {
+            link.UnansweredCount = 0;
+        }
+    }
+
     /// <summary>A request was answered. It must have been sent only once (Karn's rule).</summary>
     public void RecordResponse(in NodeAddress peer, Instant sentAt, Instant now)
     {

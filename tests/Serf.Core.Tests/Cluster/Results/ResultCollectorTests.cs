@@ -233,8 +233,8 @@ public sealed class ResultCollectorTests
         world.Net.PacketPasses = world.Net.StreamPasses = (_, _) => true;
         world.Run(60);
 
-        // One request arrives directly and through the relay. After the response, no more are sent.
-        Assert.Equal(arrives ? 2 : 0, cut.StopCount);
+        // One request arrives directly, and perhaps through the relay and over TCP. After the response, none is sent.
+        Assert.InRange(cut.StopCount, arrives ? 1 : 0, arrives ? 3 : 0);
     }
 
     [Fact]

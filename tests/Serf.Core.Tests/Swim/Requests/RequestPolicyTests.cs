@@ -88,6 +88,35 @@ public sealed class RequestPolicyTests
         Assert.False(Policy.IsSilent(Near, Now));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_member_that_returns_is_silent_only_if_TCP_alone_has_reached_it_before(bool hadOnlyTcp)
+    {
+        // No ack ends the silence before the member is back.
+        foreach (int slot in (int[])[0, 2])
+        {
+            _cluster.World.Network.Reject(1, slot, Instant.Never, Rejected.Packets | Rejected.OnTheWay);
+        }
+
+        _cluster.Run(hadOnlyTcp ? 10 : 0);
+        _cluster.Isolate([1], seconds: 40);
+        _cluster.Run(39);
+        Assert.True(Policy.IsSilent(Near, Now));
+        bool? isSilent = null;
+        _cluster.World.Log += (host, _, text) =>
+        {
+            if (host.Slot == 0 && text.Contains("EventMemberJoin: n1", StringComparison.Ordinal))
+            {
+                isSilent ??= Policy.IsSilent(Near, Now);
+            }
+        };
+
+        _cluster.RunUntil(() => isSilent is null ? "the member does not return" : null);
+
+        Assert.Equal(hadOnlyTcp, isSilent);
+    }
+
     [Fact]
     public void Retries_and_connections_share_a_budget_that_shrinks_when_timers_run_late()
     {
