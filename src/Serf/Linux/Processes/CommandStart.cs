@@ -131,7 +131,8 @@ internal readonly unsafe struct CommandStart
     /// <param name="umask">For a further shell to set; null for none.</param>
     private int StartShell(ReadOnlySpan<byte> command, string? umask, out int process)
     {
-        string steps = (AwaitsPermission ? "read -r serf_permission && " : "")
+        // This shell has the command's environment. In bash, TMOUT would end its wait, and a function replace read.
+        string steps = (AwaitsPermission ? "TMOUT= command read -r serf_permission && " : "")
             + (umask is null ? "" : "umask \"$1\" && ");
         byte[]? wrapper = steps.Length == 0 ? null : BytesOf(steps + "exec /bin/sh -c \"$0\"");
         fixed (byte* shell = "/bin/sh\0"u8, option = "-c\0"u8, line = command, first = wrapper, mask = BytesOf(umask))
