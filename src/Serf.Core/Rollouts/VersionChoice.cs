@@ -92,10 +92,6 @@ internal sealed class VersionChoice(KeptStatus status, Predicate<UserEvent>? isO
         return wanted with { Restored = version.Record.Details, IsWayBack = isKept && status.Serial > version.Serial };
     }
 
-    // A rollback is meant to stop such a deploy. Of one that waits for its turn, the user may not even know.
-    private bool IsDeployRunning() =>
-        ReadClaims().Exists(one => one is { IsOfServer: false, Stage: TurnStage.Active } && one.IsFor(status.Name));
-
     // One user wants to stay after the failure. Another has failed to mend a bad version, and wants it gone.
     private void RefuseGuess()
     {
@@ -107,13 +103,22 @@ internal sealed class VersionChoice(KeptStatus status, Predicate<UserEvent>? isO
 
         bool hasChanged = status.IsUnfinished
             || status.Nodes.Exists(static node => node.State is KeptNode.Differs or KeptNode.Failed);
-        if (status.Serial > kept.Serial && !hasChanged && !IsDeployRunning())
+        if (status.Serial <= kept.Serial || hasChanged)
         {
-            throw new RolloutRefusedException($"the last deploy has changed no node, so {kept.Label} stays")
-            {
-                EarlierVersion = status.NameOf(before),
-            };
+            return;
         }
+
+        // A rollback is meant to stop a deploy that runs. Of one that waits for its turn, the user may not even know.
+        List<TurnClaim> clients = ReadClaims().FindAll(one => !one.IsOfServer && one.IsFor(status.Name));
+        if (clients.Exists(static one => one.Stage == TurnStage.Active))
+        {
+            return;
+        }
+
+        string reason = clients is [{ } waiting, ..]
+            ? $"{waiting.Title} still waits for its turn. To end it and keep {kept.Label}, name that version"
+            : $"the last deploy has changed no node, so {kept.Label} stays";
+        throw new RolloutRefusedException(reason) { EarlierVersion = status.NameOf(before) };
     }
 
     private EventTarget FiltersOf(RememberedVersion version, List<RpcMember> members)
