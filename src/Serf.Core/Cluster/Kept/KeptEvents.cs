@@ -277,7 +277,8 @@ internal sealed class KeptEvents : NodePart
         }
 
         // The command has no serial, but none is above that of the last deploy. A deletion removes that attempt.
-        return entry.ReplacementOf(new(KeepStep.Batch, entry.LastDeploy?.Keep!.Serial ?? 0));
+        KeepMark batch = new(KeepStep.Batch, entry.LastDeploy?.Keep!.Serial ?? 0);
+        return entry.ReplacementOf(batch) is { } replacement ? $"-before has not run, because {replacement}" : null;
     }
 
     public override void Advance(Instant now)

@@ -48,15 +48,17 @@ public sealed class StepOrderTests
     [InlineData("Attempt", 15, null)]
     [InlineData("Record", 15, null)]
     [InlineData("Deletion", 15, null)]
-    public void No_migration_runs_for_a_deploy_that_has_been_replaced(string step, ulong serial, string? refusal)
+    public void No_migration_runs_for_a_deploy_that_has_been_replaced(string step, ulong serial, string? cause)
     {
         Assert.Null(Send(KeepStep.Attempt, serial: 20, "v2"));
         Assert.Null(Send(Enum.Parse<KeepStep>(step), serial, "v1", isRollback: true));
         byte[] command = ByteText.ToBytes("migrate");
         EventTarget before = EventTarget.Of([], [BeforeFilter.Of(_app.Name, overlaps: false)]).With(new RemoteCommand(60));
 
-        Assert.Equal(refusal, Send(Signed(RemoteCommand.EventName, before, command), command));
-        Assert.Equal(refusal is null, _agent.Machine.Runs.Exists(static run => run.Event.Role == EventRole.Command));
+        string? refusal = Send(Signed(RemoteCommand.EventName, before, command), command);
+
+        Assert.Equal(cause is null ? null : $"-before has not run, because {cause}", refusal);
+        Assert.Equal(cause is null, _agent.Machine.Runs.Exists(static run => run.Event.Role == EventRole.Command));
     }
 
     [Theory]
