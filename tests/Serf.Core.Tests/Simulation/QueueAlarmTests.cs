@@ -383,6 +383,34 @@ public sealed class QueueAlarmTests
         queue.Await(60);
     }
 
+    [Fact]
+    public void Runs_that_keep_failing_slowly_are_no_progress_for_the_jobs_behind_them()
+    {
+        QueueAlarmScenario queue = new(workerCount: 1, "timeout:10m,retries:20,backoff:10s-6h")
+        {
+            Fails = static _ => true,
+            FailureTime = 590,
+        };
+        queue.Send(50);
+
+        queue.Stay(1400);
+        queue.Await(120, Alarm.QueueStalled);
+        queue.Fails = static _ => false;
+        queue.Await(600);
+    }
+
+    [Fact]
+    public void A_long_job_that_succeeds_on_its_retry_is_never_red()
+    {
+        QueueAlarmScenario queue = new(workerCount: 1, "timeout:20m,retries:3") { FailureTime = 1100, SuccessTime = 1100 };
+        queue.Fails = _ => queue.FailureCount == 0;
+        queue.Send(2);
+
+        queue.Stay(2300);
+
+        Assert.Equal(1, queue.OpenCount);
+    }
+
     [Theory]
     [InlineData("timeout:1h", 2, 1500)]
     [InlineData("retries:0", 5, 400)]

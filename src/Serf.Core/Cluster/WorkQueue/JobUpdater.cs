@@ -112,7 +112,7 @@ internal sealed class JobUpdater(
         {
             queue.Rate.Add(now);
             queue.Streak.End();
-            queue.Grace.RecordWork(now);
+            queue.Grace.RecordEnd(now);
         }
 
         if (job is not null && IsSuccessOfFirstTurn(completion, job.State))
@@ -163,7 +163,7 @@ internal sealed class JobUpdater(
         JobState before = job.State;
         table.SetState(job, state);
         job.Queue.Streak.Record(job, before, now);
-        job.Queue.Grace.RecordWork(now);
+        job.Queue.Grace.RecordState(before, state, now);
         job.NeedsClaim = true;
         if (state.Phase != JobPhase.Running)
         {

@@ -16,17 +16,39 @@ internal sealed class WorkerGrace
 
     private Instant _until = Instant.LongAgo;
 
+    // The runs that have failed since a job last ended.
+    private long _failureCount;
+
     /// <summary>The node that was the last to stop being a worker; empty if this agent has seen none.</summary>
     public ByteString LastWorker { get; private set; }
 
-    /// <summary>When a run last began or ended, as far as this agent knows. A cancellation is no work.</summary>
+    /// <summary>
+    /// When a job last ended, or a run began or failed that may still lead there, as far as this agent knows. A
+    /// cancellation is no work.
+    /// </summary>
     public Instant WorkedAt { get; private set; } = Instant.LongAgo;
 
-    /// <summary>A job has succeeded, or has a new state.</summary>
-    public void RecordWork(Instant now)
+    /// <summary>A job has succeeded, or is given up.</summary>
+    public void RecordEnd(Instant now)
     {
-        WorkedAt = now;
-        _until = Instant.Max(_until, now + _idleTime);
+        _failureCount = 0;
+        RecordWork(now);
+    }
+
+    public void RecordState(JobState before, JobState after, Instant now)
+    {
+        if (after.Phase == JobPhase.Failed)
+        {
+            RecordEnd(now);
+            return;
+        }
+
+        if (after.FailureCount > before.FailureCount)
+        {
+            _failureCount++;
+        }
+
+        RecordWork(now);
     }
 
     /// <summary>A worker has gone, or has removed its handler.</summary>
@@ -45,4 +67,16 @@ internal sealed class WorkerGrace
 
     /// <param name="openSince">Since when the oldest open job could run.</param>
     public bool IsOver(Instant openSince, Instant now) => _until <= now && openSince + _idleTime <= now;
+
+    private void RecordWork(Instant now)
+    {
+        _until = Instant.Max(_until, now + _idleTime);
+
+        // One failure may be chance, so its retry gets the full time. A worker that always hangs until its timeout
+        // would otherwise seem to make progress.
+        if (_failureCount <= 1)
+        {
+            WorkedAt = now;
+        }
+    }
 }
