@@ -26,8 +26,8 @@ internal sealed class MemberClocks(NodeContext node, IMemberView members)
     /// <summary>How often <see cref="Compare"/> pings.</summary>
     public static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(100);
 
-    // A slow sender and a fast worker together make a job early by twice this.
-    private const long ToleranceMilliseconds = 2500;
+    /// <summary>A slow sender and a fast worker together make a job early by twice this.</summary>
+    public const long ToleranceMilliseconds = 2500;
 
     private const long JumpMillisecondsMin = 250;
     private const int AskCountMax = 64;
