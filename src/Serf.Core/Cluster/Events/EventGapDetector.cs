@@ -162,6 +162,22 @@ internal sealed class EventGapDetector(
         Check(now);
     }
 
+    /// <summary>A member's store has no event that this node lacks.</summary>
+    /// <param name="wholeFrom">See <see cref="Store.Replication.StoreDigest.WholeFrom"/>.</param>
+    public void RecordEqualStore(ulong wholeFrom, Instant now)
+    {
+        if (wholeFrom > _completeTo || !_clockSamples.TryPeek(out (ulong Clock, Instant At) oldest))
+        {
+            return;
+        }
+
+        // A member that has gone or restarted around that time may have taken the only copy with it.
+        if (members.FindOthers(member => member.ChangedAt + _timeout > oldest.At).Count == 0)
+        {
+            _answeredAt = now;
+        }
+    }
+
     /// <summary>No time up to this one lacks an event.</summary>
     public bool IsCompleteThrough(ulong time) => time < _completeTo;
 
@@ -229,7 +245,7 @@ internal sealed class EventGapDetector(
         }
 
         // If another member had no event of that time either, no event existed: the original skips a time
-        // when two events begin at once.
+        // when two events begin at once, and an event that a full disk has refused leaves one unused.
         ulong from = _completeTo;
         if (_answeredAt < settled)
         {

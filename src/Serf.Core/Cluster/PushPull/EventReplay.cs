@@ -323,6 +323,11 @@ internal sealed class EventReplay(
             gaps.Skip(times.Before, digest.BroughtTime);
         }
 
+        if (!catchUp.IsFetching)
+        {
+            gaps.RecordEqualStore(digest.WholeFrom, now);
+        }
+
         return true;
     }
 

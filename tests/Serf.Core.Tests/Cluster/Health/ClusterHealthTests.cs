@@ -21,7 +21,7 @@ public sealed class ClusterHealthTests
 
     [Theory]
     [InlineData(3, -3600, "1h0m0s behind")]
-    [InlineData(4, 7, "7s ahead of")]
+    [InlineData(4, 3, "3s ahead of")]
     [InlineData(5, 400 * 86400, "400 days ahead of")]
     public void All_nodes_name_a_wrong_clock_once_and_so_does_its_own(int count, int seconds, string text)
     {
@@ -31,7 +31,7 @@ public sealed class ClusterHealthTests
         world.Run(30);
         Assert.All(world.Hosts, host => Assert.Equal([fault], WrongClocks(host)));
 
-        world.Hosts[1].Skew = TimeSpan.FromSeconds(3);
+        world.Hosts[1].Skew = TimeSpan.FromSeconds(2);
         Assert.Empty(WrongClocks(world.Hosts[1]));
         world.Run(30);
         Assert.All(world.Hosts, host => Assert.Empty(WrongClocks(host)));
@@ -80,6 +80,31 @@ public sealed class ClusterHealthTests
         _disk.Fault = null;
         world.Run(5);
         Assert.All(world.Hosts, host => Assert.Empty(host.Serf.Health.DiskErrors()));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_time_of_a_refused_event_is_no_loss_unless_its_sender_goes_before_it_can_tell(bool goes)
+    {
+        ClusterWorld world = WithStores();
+        world.Add("n2", store: new MemoryDirectory()).Join([world.Hosts[0]]);
+        world.Run(60);
+        _disk.Fault = "input/output error";
+        world.Hosts[1].BeginEvent("deploy", "refused");
+        world.Run(1);
+        _disk.Fault = null;
+        world.Hosts[1].BeginEvent("deploy", "v1");
+        world.Run(1);
+        if (goes)
+        {
+            world.Kill(world.Hosts[1]);
+        }
+
+        world.Run(60);
+
+        Assert.Single(world.Hosts[0].Delivered.OfType<UserEvent>());
+        Assert.Equal(goes ? 1UL : 0UL, world.Hosts[0].Serf.LostEventCount);
     }
 
     [Fact]
