@@ -72,6 +72,7 @@ internal sealed class OnceWorkload : Workload
             return null;
         }
 
+        RemoveWhoHoldsUpFirstSet(agents);
         if (EnsureMajority(agents) is { } error)
         {
             return error;
@@ -109,6 +110,23 @@ internal sealed class OnceWorkload : Workload
     private static bool CanVote(SimAgent agent) => agent is { Votes: not null, Machine.AnnouncedRelease.IsKnown: true };
 
     private Machine MachineOf(Voter voter) => Cluster.Machines.First(machine => machine.HasHad(voter.Name.ToString()));
+
+    // The first set waits for the members that might know one. Each call has told its user to remove those that are gone.
+    private void RemoveWhoHoldsUpFirstSet(List<SimAgent> agents)
+    {
+        if (_knowingSet.Count > 0 || agents.Exists(static agent => agent.Votes!.Set is not null))
+        {
+            return;
+        }
+
+        foreach (Machine gone in Cluster.Machines.FindAll(static machine => machine.IsRetired))
+        {
+            agents[0].Host.ForceLeave(ByteString.FromText(gone.Name), prune: true);
+        }
+
+        _ = Call(agents[0], "first");
+        Cluster.Run(_timeout.TotalSeconds);
+    }
 
     private string? EnsureMajority(List<SimAgent> agents)
     {
