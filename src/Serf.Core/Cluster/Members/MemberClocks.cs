@@ -11,7 +11,7 @@ internal enum ClockVerdict : byte
     /// <summary>Too few of them have told their time.</summary>
     Unknown,
 
-    /// <summary>It is near the median. So is the clock of a node that is alone.</summary>
+    /// <summary>It is near the median. So is the clock of a node that is alone, unless it knows better.</summary>
     Confirmed,
 
     Outvoted,
@@ -46,6 +46,9 @@ internal sealed class MemberClocks(NodeContext node, IMemberView members)
     private (long[] Lower, long[] Upper)? _bounds;
     private Instant _askAt = Instant.LongAgo;
 
+    // How far this node's clock is ahead of those of most members, including the absent ones; 0 unless that is known.
+    private long _knownError;
+
     /// <summary>A member has answered a ping.</summary>
     /// <returns>False if the member is not alive, or has told no possible time.</returns>
     public bool Record(ByteString name, TimeSpan roundTrip, long wallTime, Instant now)
@@ -60,6 +63,13 @@ internal sealed class MemberClocks(NodeContext node, IMemberView members)
         long lower = LeadOf(wallTime, now);
         _readings[name] = new Reading(lower, lower + (long)roundTrip.TotalMilliseconds, now);
         _bounds = null;
+
+        // The members may be gone before the next job asks for a verdict.
+        if (IsFar(_readings[name]))
+        {
+            _ = Judge(now, out _);
+        }
+
         return true;
     }
 
@@ -94,13 +104,22 @@ internal sealed class MemberClocks(NodeContext node, IMemberView members)
         long lower = MedianWithOwn(_bounds.Value.Lower);
         long upper = MedianWithOwn(_bounds.Value.Upper);
         long distance = _ownLead - Math.Clamp(_ownLead, lower, upper);
-        if (Math.Abs(distance) > ToleranceMilliseconds)
+        error = Math.Abs(distance) > ToleranceMilliseconds ? distance : 0;
+        if (error != 0 || _knownError != 0)
         {
-            error = distance;
+            ReviewKnownError(error);
+        }
+
+        if (_knownError != 0)
+        {
+            error = _knownError;
+        }
+
+        if (error != 0)
+        {
             return ClockVerdict.Outvoted;
         }
 
-        error = 0;
         bool isNear = lower >= _ownLead - ToleranceMilliseconds && upper <= _ownLead + ToleranceMilliseconds;
         return isNear ? ClockVerdict.Confirmed : ClockVerdict.Unknown;
     }
@@ -140,6 +159,26 @@ internal sealed class MemberClocks(NodeContext node, IMemberView members)
 
     private static bool Votes(ClusterMember member) =>
         member is { Status: MemberStatus.Alive, Release.IsSupported: true };
+
+    private bool IsFar(Reading reading) =>
+        Math.Abs(_ownLead - Math.Clamp(_ownLead, reading.Lower, reading.Upper)) > ToleranceMilliseconds;
+
+    // A partition makes no clock right. But only most of all members can show that, or a few wrong clocks that have
+    // died would keep a right one outvoted.
+    private void ReviewKnownError(long error)
+    {
+        int count = 1 + members.FindOthers(static member => Votes(member) || member.IsExpected).Count;
+        int farCount = _readings.Values.Count(IsFar);
+        int nearCount = 1 + _readings.Count - farCount;
+        if (2 * nearCount >= count)
+        {
+            _knownError = 0;
+        }
+        else if (2 * farCount > count)
+        {
+            _knownError = error;
+        }
+    }
 
     // Of two clocks in the middle, the earlier one counts.
     private long MedianWithOwn(long[] others)
@@ -181,6 +220,7 @@ internal sealed class MemberClocks(NodeContext node, IMemberView members)
         {
             _readings.Clear();
             _bounds = null;
+            _knownError = 0;
         }
 
         _ownLead = lead;

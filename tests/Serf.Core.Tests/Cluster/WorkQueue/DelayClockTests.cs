@@ -127,6 +127,53 @@ public sealed class DelayClockTests
         _mail.AssertPunctual(job, slack: 2);
     }
 
+    [Fact]
+    public void A_fast_worker_that_is_cut_off_stays_outvoted_until_its_clock_is_set()
+    {
+        _mail.Worker.ClockError = Hour;
+        _mail.Form();
+        SentJob job = _mail.Send(200);
+        _mail.Run(10);
+        _mail.Cluster.Isolate([_mail.Worker.Slot], seconds: 300);
+
+        _mail.Run(150);
+        Assert.Empty(_mail.Runs);
+        _mail.Worker.ClockError = 0;
+
+        _mail.AssertPunctual(job);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(-1)]
+    public void A_wrong_sender_still_refuses_after_the_others_have_died_one_by_one(int hoursAhead)
+    {
+        _mail.Sender.ClockError = hoursAhead * Hour;
+        _mail.Form();
+        _mail.Run(10);
+        foreach (Machine other in (Machine[])[_mail.Worker, _mail.Third])
+        {
+            other.Agent!.Kill(isPowerLost: true);
+            _mail.Run(30);
+
+            Assert.Equal(EventRejectionKind.Unfit, _mail.TrySend(_mail.Order(20)).Rejection?.Kind);
+        }
+    }
+
+    [Fact]
+    public void A_right_clock_is_confirmed_once_the_slow_one_of_two_has_died()
+    {
+        _mail.Sender.ClockError = -Hour;
+        _mail.Cluster.Form(2);
+        _mail.Run(10);
+        Assert.NotNull(_mail.TrySend(_mail.Order(20), _mail.Worker).Rejection);
+
+        _mail.Sender.Agent!.Kill(isPowerLost: true);
+        _mail.Run(90);
+
+        Assert.Null(_mail.TrySend(_mail.Order(20), _mail.Worker).Rejection);
+    }
+
     [Theory]
     [InlineData(2400, true)]
     [InlineData(2600, false)]
