@@ -6,5 +6,5 @@ shift
 
 add "$here"/balancer/*
 if [ -n "$CERTIFICATE" ]; then cat "$CERTIFICATE" > "$files/$NAME.pem"; fi
-send deploy -tag=role=lb -batch=1 -auto-rollback \
+send deploy -tag=role=lb -batch=1 -auto-rollback -spare-copies=false \
     -check='sh check.sh' -check-timeout="$CHECK_TIMEOUT" "$@" "${PREFIX}balancer" "$version"

@@ -19,5 +19,5 @@ fi
 if [ -n "${QUEUE:-}" ]; then set -- -restart "$@"; fi
 
 add "$here"/config/* "$here/app/check.sh"
-send deploy -tag="role=$ROLE" -batch="$BATCH" -pause="${PAUSE_SECONDS}s" -auto-rollback \
+send deploy -tag="role=$ROLE" -batch="$BATCH" -pause="${PAUSE_SECONDS}s" -auto-rollback -spare-copies=false \
     -check="[ ! -e /srv/$NAME ] || sh check.sh" -check-timeout="$CHECK_TIMEOUT" "$@" "${PREFIX}config" "$version"
