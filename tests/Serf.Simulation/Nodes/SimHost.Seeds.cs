@@ -34,7 +34,9 @@ internal sealed partial class SimHost
             if (_world.At(target.Address) is { } host)
             {
                 _joinedHosts.Add(host);
-                _joinFloor = ulong.Min(_joinFloor, host.Serf.ClockTimes.Event);
+
+                // Events that wait for the host's disk are not sent yet.
+                _joinFloor = ulong.Min(_joinFloor, host.Serf.SentEventClock);
             }
         }
     }
