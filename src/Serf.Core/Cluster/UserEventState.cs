@@ -102,7 +102,7 @@ internal sealed class UserEventState(EventBuffer buffer)
     public static ulong ArrivalTime(ulong clusterTime, bool replays) =>
         clusterTime - (replays ? ulong.Min(clusterTime, Limits.PeerEventTimeCount) : 0);
 
-    /// <param name="isWithheld">No state exchange carries the event.</param>
+    /// <param name="isWithheld">No state of this node carries the event, until a peer has sent it.</param>
     public EventVerdict Offer(UserEvent userEvent, bool isWithheld = false) => Buffer.Offer(
         userEvent.LamportTime, userEvent.WireName.Span, userEvent.Payload, Clock.Time, out _,
         isCopy: isWithheld || userEvent.Origin.FirstTime > 0);

@@ -59,20 +59,25 @@ internal sealed class EventBuffer(int timeCount, (ulong First, ulong Second) key
         }
 
         ulong hash = ulong.Max(1, _hash.Of(name, payload));
-        if (_events.Holds(time, hash))
+        bool isWhole = time >= WholeFrom;
+        int size = isWhole ? name.Length + payload.Length + Limits.EventOverhead : HashOverhead;
+        if (_events.Find(time, hash) is { } held)
         {
+            // A peer replays what this node withholds. Their sums would differ, and each exchange would carry it.
+            if (held.IsWithheld && !isCopy && HasRoom(size, time, clock))
+            {
+                _events.Replace(time, new RecentMessage(hash, EntryOf(name, payload)));
+            }
+
             return EventVerdict.Duplicate;
         }
 
-        bool isWhole = time >= WholeFrom;
-        int size = isWhole ? name.Length + payload.Length + Limits.EventOverhead : HashOverhead;
         if (!HasRoom(size, time, clock) || _events.CountOf(time) >= Limits.EventsPerTimeMax)
         {
             return EventVerdict.Full;
         }
 
-        _lastName = _lastName.Equals(name) ? _lastName : ByteString.Copy(name);
-        kept = new EventEntry(_lastName, payload.IsNil() ? null : payload.ToArray());
+        kept = EntryOf(name, payload);
         _events.Add(time, new RecentMessage(hash, !isWhole ? default : isCopy ? RecentMessage.Withheld : kept));
         return EventVerdict.New;
     }
@@ -96,6 +101,12 @@ internal sealed class EventBuffer(int timeCount, (ulong First, ulong Second) key
     /// <summary>Adds the events of one time, if there are any.</summary>
     public void CopyTo(List<EventBucket?> destination, ulong time) =>
         _events.CopyTo(destination, time, time + 1);
+
+    private EventEntry EntryOf(ReadOnlySpan<byte> name, ReadOnlySpan<byte> payload)
+    {
+        _lastName = _lastName.Equals(name) ? _lastName : ByteString.Copy(name);
+        return new EventEntry(_lastName, payload.IsNil() ? null : payload.ToArray());
+    }
 
     /// <summary>
     /// Drops old events if necessary, but never an event that is newer than the one being added.

@@ -17,7 +17,7 @@ internal readonly record struct RecentMessage(ulong Hash, EventEntry Event = def
     // Recognised by its identity.
     private static readonly byte[] _withheldPayload = [0];
 
-    /// <summary>Stands for an event that is recognised, but never replayed.</summary>
+    /// <summary>Stands for an event that is recognised, but not replayed.</summary>
     public static EventEntry Withheld => new(default, _withheldPayload);
 
     public bool IsWithheld => Event.Payload == _withheldPayload;
@@ -59,20 +59,42 @@ internal sealed class RecentMessages(int timeCount)
     public int CountOf(ulong time) =>
         time < From || time >= _end || _hashes[time] == 0 ? 0 : 1 + OthersOf(time).Length;
 
-    public bool Holds(ulong time, ulong hash)
+    public bool Holds(ulong time, ulong hash) => Find(time, hash) is not null;
+
+    public RecentMessage? Find(ulong time, ulong hash)
     {
         if (CountOf(time) == 0)
         {
-            return false;
+            return null;
         }
 
-        bool isFound = _hashes[time] == hash;
         foreach (ref readonly RecentMessage other in OthersOf(time))
         {
-            isFound |= other.Hash == hash;
+            if (other.Hash == hash)
+            {
+                return other;
+            }
         }
 
-        return isFound;
+        return _hashes[time] == hash ? FirstOf(time) : null;
+    }
+
+    /// <summary>Replaces the message that has the same time and hash.</summary>
+    public void Replace(ulong time, in RecentMessage message)
+    {
+        Size += message.Size - Find(time, message.Hash)!.Value.Size;
+        if (_hashes[time] == message.Hash)
+        {
+            SetFirst(time, message);
+        }
+
+        foreach (ref RecentMessage other in OthersOf(time))
+        {
+            if (other.Hash == message.Hash)
+            {
+                other = message;
+            }
+        }
     }
 
     /// <summary>

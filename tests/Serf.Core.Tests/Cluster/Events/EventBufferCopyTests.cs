@@ -37,4 +37,27 @@ public sealed class EventBufferCopyTests
         Assert.NotEqual(0UL, with.SumOf(2));
         Assert.Equal(without.SumOf(2), with.SumOf(2));
     }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_withheld_event_counts_again_once_a_peer_has_sent_it(bool sharesTime)
+    {
+        EventBuffer with = new(512, (1, 2));
+        EventBuffer without = new(512, (1, 2));
+        if (sharesTime)
+        {
+            _ = with.Offer(1, "other"u8, "y"u8, 3, out _);
+            _ = without.Offer(1, "other"u8, "y"u8, 3, out _);
+        }
+
+        _ = without.Offer(1, "event"u8, "x"u8, 3, out _);
+        _ = with.Offer(1, "event"u8, "x"u8, 3, out _, isCopy: true);
+        _ = with.Offer(1, "event"u8, "x"u8, 3, out _, isCopy: true);
+        Assert.NotEqual(without.SumOf(1), with.SumOf(1));
+
+        Assert.Equal(EventVerdict.Duplicate, with.Offer(1, "event"u8, "x"u8, 3, out _));
+
+        Assert.Equal(without.SumOf(1), with.SumOf(1));
+    }
 }
