@@ -295,24 +295,24 @@ internal sealed class EventReplay(
         Instant now)
     {
         CatchUp catchUp = stored!.CatchUp;
-        bool isWhole = eventState.MissedFrom is not { } missed || EarliestIn(view.Events) <= missed;
+        ulong earliest = EarliestIn(view.Events);
         if (digest is null)
         {
-            return !catchUp.BeginReplay(isWhole, now);
+            return !catchUp.BeginReplay(peer: null, earliest, now);
         }
 
         ulong storedFrom = Math.Min(digest.WholeFrom, times.Cluster);
         if (eventState.MissedFrom < storedFrom)
         {
-            // The peer acquired its store while this node was away.
-            if (!catchUp.BeginReplay(isWhole, now))
+            // The peer acquired its store while this node was away, or has dropped the first missed events.
+            if (!catchUp.BeginReplay(digest, earliest, now))
             {
                 return true;
             }
 
             _ = Replay(view.Events, storedFrom, now);
             catchUp.EndReplay(isCaughtUp: false, now);
-            eventState.MissedFrom = isWhole ? storedFrom : eventState.MissedFrom;
+            eventState.MissedFrom = earliest <= eventState.MissedFrom ? storedFrom : eventState.MissedFrom;
         }
 
         bool isArrival = isFirst && !HasPast && !stored.Unsent.ArePast;

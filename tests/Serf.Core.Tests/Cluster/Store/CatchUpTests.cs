@@ -148,6 +148,43 @@ public class CatchUpTests
         Assert.Equal(["user second", "user third"], UserEventsOf(_node));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Trait("Category", "Long")]
+    public void If_no_store_has_all_missed_events_the_one_with_most_is_used(bool hasSnapshot)
+    {
+        ClusterWorld world = new(55);
+        (MemoryDirectory folder, MemorySnapshot? snapshot) = (new(), hasSnapshot ? new("") : null);
+        SerfHost AddStore(string name, int size) => world.Add(name, _options with { EventBufferCount = 16 }, _swim,
+            store: new MemoryDirectory { Limits = folder.Limits with { SizeMax = size, SegmentSize = 1024 } });
+        SerfHost large = AddStore("large", 16 * 1024);
+        SerfHost[] small = [.. Enumerable.Range(0, 5).Select(number => AddStore($"small{number}", 8 * 1024))];
+        SerfHost node = world.Add("node", _options, _swim, snapshot: snapshot?.Open(), store: folder);
+        large.Join([.. small, node]);
+        world.Run(6);
+        large.BeginEvent("first", "");
+        world.Run(3);
+        world.Kill(node);
+        for (int number = 0; number < 400; number++)
+        {
+            large.BeginEvent("missed", $"{number}".PadRight(80));
+            world.Run(0.05);
+        }
+
+        world.Run(3);
+        ulong floor = large.Store!.Floor;
+        Assert.InRange(floor, 3UL, small.Min(static host => host.Store!.Floor) - 20);
+        node = world.Add("node", _options, _swim, node.Address, snapshot?.Open(), folder);
+        node.Join([large]);
+        world.Run(60);
+
+        Assert.Equal(
+            Enumerable.Range((int)floor, 402 - (int)floor),
+            node.Delivered.OfType<UserEvent>().Select(static one => (int)one.LamportTime));
+        Assert.Equal(floor - 2, node.Serf.LostEventCount);
+    }
+
     [Fact]
     public void A_peer_that_shares_only_the_end_of_a_block_does_not_keep_a_node_from_fetching_the_rest()
     {

@@ -61,6 +61,9 @@ internal sealed class CatchUp(
     private readonly Dictionary<(ulong Block, ulong Sum), ulong> _settled = [];
     private readonly ByteBuffer _output = new();
     private StoreTransfer? _transfer;
+
+    // While members are asked for the first missed events: the store that has reached back furthest so far.
+    private (StoreDigest Peer, ulong Since)? _fullest;
     private Instant _comparedAt = Instant.Never;
     private Instant _giveUpAt = Instant.Never;
     private Instant _reportAt = Instant.Never;
@@ -82,6 +85,8 @@ internal sealed class CatchUp(
     public ulong LostCount { get; private set; }
 
     public override Instant Deadline => _giveUpAt;
+
+    private ulong FullestFrom => _fullest is { } fullest ? FirstTimeOf(fullest.Peer, fullest.Since) : ulong.MaxValue;
 
     public void Start(Instant now)
     {
@@ -194,46 +199,21 @@ internal sealed class CatchUp(
             FallBehind(now);
         }
 
-        ulong floor = Math.Max(eventState.TimeMin, Math.Max(peer.Floor, writer.Floor));
-        ulong from = Math.Max(since, floor);
-
-        // A peer that joined the cluster later lacks events that other members have.
-        ulong wantedFrom = StoreLineages.OwnSince(writer.Lineages, peer.Lineages) ?? since;
-        ulong missingFrom = Math.Max(eventState.MissedFrom ?? (writer.TimeMax + 1), wantedFrom);
-        missingFrom = Math.Max(missingFrom, Node.HasDefaultStore ? eventState.TimeMin : 0);
-        bool leavesGap = IsBehind && from > missingFrom;
-        if (leavesGap && writer.HasPast)
+        if (LeavesGap(peer, since) && writer.HasPast && TurnToAnother(peer, FirstTimeOf(peer, since), now))
         {
-            if (AskAnother(now))
-            {
-                return;
-            }
-        }
-
-        if (leavesGap && common is not null)
-        {
-            RecordLoss(missingFrom, from);
-        }
-
-        reorderBuffer.FetchedFrom = Math.Max(wantedFrom, floor);
-        StoreTransfer transfer = new(peer) { TakenFrom = from };
-        FindDifferences(transfer, writer.HasDamage ? Math.Max(peer.Floor, writer.Floor) : from, now);
-        if (transfer.Ranges.Count == 0 || writer.IsRejected)
-        {
-            Finish(now);
             return;
         }
 
-        _transfer = transfer;
-        _reportAt = now + _reportInterval;
-        AskForNext(now);
+        Fetch(peer, since, sharesPast: common is not null, now);
     }
 
     /// <summary>A peer has sent events in its state that its store lacks, or has no store.</summary>
-    /// <param name="isWhole">The state has everything that this node missed.</param>
+    /// <param name="peer">Its store; null for none.</param>
+    /// <param name="earliest">The earliest Lamport time with an event in the state.</param>
     /// <returns>False if these events must wait, because another peer may have older ones.</returns>
-    public bool BeginReplay(bool isWhole, Instant now)
+    public bool BeginReplay(StoreDigest? peer, ulong earliest, Instant now)
     {
+        bool isWhole = eventState.MissedFrom is not { } missed || earliest <= missed;
         if (_transfer is not null)
         {
             IsReplaying = isWhole && !IsBehind;
@@ -244,7 +224,7 @@ internal sealed class CatchUp(
         }
         else
         {
-            IsReplaying = !AskAnother(now);
+            IsReplaying = !TurnToAnother(peer, Math.Min(earliest, peer?.WholeFrom ?? ulong.MaxValue), now);
         }
 
         return IsReplaying;
@@ -352,6 +332,47 @@ internal sealed class CatchUp(
         }
 
         return since;
+    }
+
+    // Either store has dropped earlier events, or this node refuses them.
+    private ulong FloorWith(StoreDigest peer) => Math.Max(eventState.TimeMin, Math.Max(peer.Floor, writer.Floor));
+
+    /// <param name="since">The Lamport time from which this node wants the peer's events.</param>
+    private ulong FirstTimeOf(StoreDigest peer, ulong since) => Math.Max(since, FloorWith(peer));
+
+    // A peer that joined the cluster later lacks events that other members have.
+    private ulong WantedFrom(StoreDigest peer, ulong since) =>
+        StoreLineages.OwnSince(writer.Lineages, peer.Lineages) ?? since;
+
+    private ulong MissingFrom(StoreDigest peer, ulong since) => Math.Max(
+        Math.Max(eventState.MissedFrom ?? (writer.TimeMax + 1), WantedFrom(peer, since)),
+        Node.HasDefaultStore ? eventState.TimeMin : 0);
+
+    private bool LeavesGap(StoreDigest peer, ulong since) =>
+        IsBehind && FirstTimeOf(peer, since) > MissingFrom(peer, since);
+
+    /// <inheritdoc cref="FirstTimeOf"/>
+    private void Fetch(StoreDigest peer, ulong since, bool sharesPast, Instant now)
+    {
+        _fullest = null;
+        ulong from = FirstTimeOf(peer, since);
+        if (sharesPast && LeavesGap(peer, since))
+        {
+            RecordLoss(MissingFrom(peer, since), from);
+        }
+
+        reorderBuffer.FetchedFrom = Math.Max(WantedFrom(peer, since), FloorWith(peer));
+        StoreTransfer transfer = new(peer) { TakenFrom = from };
+        FindDifferences(transfer, writer.HasDamage ? Math.Max(peer.Floor, writer.Floor) : from, now);
+        if (transfer.Ranges.Count == 0 || writer.IsRejected)
+        {
+            Finish(now);
+            return;
+        }
+
+        _transfer = transfer;
+        _reportAt = now + _reportInterval;
+        AskForNext(now);
     }
 
     private void FallBehind(Instant now)
@@ -552,6 +573,7 @@ internal sealed class CatchUp(
     private void Finish(Instant now)
     {
         _tryCount = 0;
+        _fullest = null;
         reorderBuffer.FetchedFrom = 0;
         if (eventState.IsContacted)
         {
@@ -584,6 +606,33 @@ internal sealed class CatchUp(
             LogLevel.Warn,
             $"serf: user events were missed: no member still has the events from time {from} "
             + $"to {to - 1}");
+    }
+
+    /// <summary>A peer lacks the first missed events, so the node looks for a member that has more.</summary>
+    /// <param name="peer">Its store; null for none.</param>
+    /// <param name="from">The earliest Lamport time whose events it has.</param>
+    /// <returns>False if there is none, and the node has to make do with this peer.</returns>
+    private bool TurnToAnother(StoreDigest? peer, ulong from, Instant now)
+    {
+        if (peer is not null && StoreLineages.SharedSince(writer.Lineages, peer.Lineages) is { } since
+            && FirstTimeOf(peer, since) < FullestFrom)
+        {
+            _fullest = (peer, since);
+        }
+
+        if (AskAnother(now))
+        {
+            return true;
+        }
+
+        // What this peer lacks would count as lost, or come after later events of its sender.
+        if (_fullest is { } fullest && FullestFrom < from)
+        {
+            Fetch(fullest.Peer, fullest.Since, sharesPast: true, now);
+            return true;
+        }
+
+        return false;
     }
 
     /// <summary>
