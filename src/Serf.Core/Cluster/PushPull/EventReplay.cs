@@ -154,6 +154,13 @@ internal sealed class EventReplay(
             early.Forget();
         }
 
+        bool leavesOut =
+            ignoresOld == true && !isInside && !isNewcomer && stored is not { Writer.HasPast: true };
+        if (leavesOut && IsStillNewTo(digest))
+        {
+            RaiseStoredCutoff(clusterTime, now);
+        }
+
         if (stored is not null && MergeFromStore(view, digest, (before, clusterTime), isFirst, now))
         {
             gaps.Check(now);
@@ -161,8 +168,6 @@ internal sealed class EventReplay(
         }
 
         ulong? missedFrom = eventState.MissedFrom;
-        bool leavesOut =
-            ignoresOld == true && !isInside && !isNewcomer && stored is not { Writer.HasPast: true };
         if (leavesOut)
         {
             eventState.TimeMin = Math.Max(eventState.TimeMin, missedFrom ?? clusterTime);
@@ -191,6 +196,20 @@ internal sealed class EventReplay(
         }
 
         gaps.RecordReplay(earliest, before, now);
+    }
+
+    /// <summary>
+    /// The node has met only other new nodes so far, so a join to this store may raise its cutoff. They send copies of
+    /// the events that it then refuses. The members of any other cluster would not, and it may lack some of theirs.
+    /// </summary>
+    private bool IsStillNewTo(StoreDigest? digest) => digest is not null && eventState.MissedFrom is null
+        && StoreLineages.IsYounger(stored!.Writer.Lineages, digest.Lineages, node.Effects.WallTime);
+
+    private void RaiseStoredCutoff(ulong time, Instant now)
+    {
+        eventState.TimeMin = Math.Max(eventState.TimeMin, time);
+        stored!.Writer.Arrive(Math.Max(eventState.TimeMin, 1));
+        node.Snapshot?.RecordArrival(Math.Max(eventState.TimeMin, 1) - 1, now);
     }
 
     // As in the original, a leave resets the snapshot's event time, and a replay then includes known events.

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text;
@@ -113,14 +114,97 @@ public sealed class ProvisionalClusterTests
         Assert.Empty(Of("a", "past"));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_node_that_another_new_one_reaches_before_its_join_runs_no_old_event(bool isRestarted)
+    {
+        SerfHost old = StartOld(withPlain: true);
+        (SerfHost a, SerfHost b) = StartPair(_joiner);
+
+        Join(a, old);
+        if (isRestarted)
+        {
+            _world.Kill(a);
+            Join(Start("a", _joiner), old);
+        }
+
+        Send(b, "b", 1);
+        _world.Run(120);
+
+        Assert.Empty(Of("a", "past"));
+        Assert.Equal(["b 0"], Of("a", "b"));
+    }
+
+    [Fact]
+    public void A_node_that_first_joins_a_new_one_without_a_store_runs_no_old_event()
+    {
+        SerfHost old = StartOld();
+        SerfHost plain = _world.Add("plain", _joiner, SwimOptions.Lan);
+        SerfHost a = Start("a", _joiner);
+        a.Join([plain], ignoreOld: true);
+        _world.Run(0.1);
+
+        Join(a, old);
+        _world.Run(120);
+
+        Assert.Empty(Of("a", "past"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_join_skips_no_event_that_the_node_has_missed_in_its_first_cluster(bool isProvisional)
+    {
+        SerfHost old = StartOld();
+        (SerfHost a, SerfHost b) = StartPair(isProvisional ? _joiner : _founder);
+        _world.Net.PacketPasses = _world.Net.StreamPasses = (from, to) => from != b && to != b;
+        b.BeginEvent("b", "0");
+        a.Join([old], ignoreOld: true);
+        _world.Run(2);
+        Assert.Empty(Of("a", "b"));
+
+        _world.Net.PacketPasses = _world.Net.StreamPasses = (_, _) => true;
+        _world.Run(120);
+
+        Assert.Equal(["b 0"], Of("a", "b"));
+    }
+
+    [Fact]
+    public void Nodes_that_had_an_event_and_nodes_that_had_its_copy_come_to_rest()
+    {
+        SerfHost old = StartOld(withPlain: true);
+        SerfHost withCopy = _world.Hosts.Single(static host => host.Store is null);
+        (SerfHost a, _) = StartPair(_joiner);
+        SerfHost withEvent = _world.Add("companion", _joiner, SwimOptions.Lan);
+        Join(withEvent, a);
+        Send(a, "a", 1);
+
+        Join(a, old);
+        withCopy.Node.PushPull(withEvent.Address, join: false, _world.Now);
+        _world.Run(120);
+
+        List<byte[]> sent = [];
+        (withEvent.Records, withEvent.SentOnStreams) = (true, sent);
+        _world.Run(120);
+        Assert.NotEmpty(sent);
+        Assert.DoesNotContain(sent, static message => message.AsSpan().IndexOf("Name"u8) >= 0);
+        Assert.Equal((1, 1), (withCopy.CountOf("user a"), withEvent.CountOf("user a")));
+    }
+
     private string[] Of(string node, string name) => [.. _machines[node].Starts
         .SelectMany(static host => host.Delivered.OfType<UserEvent>())
         .Where(userEvent => userEvent.Name.ToString() == name)
         .Select(userEvent => $"{name} {Encoding.UTF8.GetString(userEvent.Payload!)}")];
 
-    private SerfHost StartOld()
+    private SerfHost StartOld(bool withPlain = false)
     {
         SerfHost first = Start("old1", _founder);
+        if (withPlain)
+        {
+            Join(_world.Add("plain", _joiner, SwimOptions.Lan), first);
+        }
+
         Join(Start("old2", _joiner), first);
         Send(first, "past", 20);
         return first;

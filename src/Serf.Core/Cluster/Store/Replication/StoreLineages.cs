@@ -50,7 +50,7 @@ internal static class StoreLineages
         ulong until = 0;
         foreach (StoreLineage lineage in own)
         {
-            ulong rank = lineage.IsProvisionalAt(wallTime) ? lineage.Id : 0;
+            ulong rank = RankOf(lineage, wallTime);
             if (rank < oldest)
             {
                 oldest = rank;
@@ -63,6 +63,26 @@ internal static class StoreLineages
         }
 
         return until > StoreLineage.FirstOf(own) ? until : 0;
+    }
+
+    /// <summary>A store has no lineages, or only provisional ones, and a peer's cluster is older.</summary>
+    /// <param name="wallTime">Milliseconds since 1970.</param>
+    public static bool IsYounger(IReadOnlyList<StoreLineage> own, IReadOnlyList<StoreLineage> other, long wallTime) =>
+        RankOf(own, wallTime) > RankOf(other, wallTime);
+
+    // An older cluster has a lower rank. Those that are not provisional all have the lowest.
+    private static ulong RankOf(StoreLineage lineage, long wallTime) =>
+        lineage.IsProvisionalAt(wallTime) ? lineage.Id : 0;
+
+    private static ulong RankOf(IReadOnlyList<StoreLineage> lineages, long wallTime)
+    {
+        ulong rank = ulong.MaxValue;
+        foreach (StoreLineage lineage in lineages)
+        {
+            rank = Math.Min(rank, RankOf(lineage, wallTime));
+        }
+
+        return rank;
     }
 
     private static ulong? FirstOfCommon(
