@@ -52,6 +52,25 @@ public class ReorderBufferTests
     }
 
     [Fact]
+    public void An_event_of_a_member_without_a_store_does_not_stand_in_for_another_senders()
+    {
+        Begin(2, 49);
+        SerfHost plain = _world.Add("plain", _options);
+        plain.Join([_world.Hosts[0]]);
+        _world.Run(6);
+
+        // Both events have the same time.
+        _world.Net.PacketPasses = _world.Net.StreamPasses = (from, _) => from != _world.Hosts[0];
+        Send(0, "first");
+        Send(2, "other");
+        _world.Run(3);
+        _world.Net.PacketPasses = _world.Net.StreamPasses = (_, _) => true;
+        Send(0, "second");
+        _world.Run(60);
+        Assert.Equal(["user other", "user first", "user second"], Heard(1));
+    }
+
+    [Fact]
     public void Each_of_several_gaps_is_filled()
     {
         Begin(2, 44);

@@ -17,9 +17,9 @@ internal sealed class ReorderBuffer(UserEventState eventState, StoreWriter write
     // The newest event of each sender that was kept.
     private readonly Dictionary<uint, ulong> _last = writer.LastTimes;
 
-    // Times of events that came without their sender, through an original. Any of them may be the one that an
-    // event waits for.
-    private readonly HashSet<ulong> _nameless = [];
+    // Events that came without their origin, and may be the one that an event waits for. The sender is 0 if
+    // they have none either, as in a state or from an original: they may then be any sender's.
+    private readonly HashSet<(ulong Time, uint Sender)> _originless = [];
 
     // By sender.
     private readonly SortedDictionary<uint, WaitingEvents> _waiting = [];
@@ -149,12 +149,13 @@ internal sealed class ReorderBuffer(UserEventState eventState, StoreWriter write
         uint sender = userEvent.Origin.Sender;
         if (!userEvent.Origin.IsKnown)
         {
-            if (_nameless.Count >= SenderCountMax)
+            if (_originless.Count >= SenderCountMax)
             {
-                _nameless.Clear();
+                _originless.Clear();
             }
 
-            _nameless.Add(userEvent.LamportTime);
+            ByteString name = userEvent.Sender;
+            _originless.Add((userEvent.LamportTime, name.IsEmpty ? 0 : EventOrigin.HashOf(name.Span)));
             return;
         }
 
@@ -242,7 +243,9 @@ internal sealed class ReorderBuffer(UserEventState eventState, StoreWriter write
             return true;
         }
 
-        return LastOf(origin.Sender) >= origin.PreviousTime || _nameless.Contains(origin.PreviousTime);
+        return LastOf(origin.Sender) >= origin.PreviousTime
+            || _originless.Contains((origin.PreviousTime, origin.Sender))
+            || _originless.Contains((origin.PreviousTime, 0));
     }
 
     private void Release(uint sender)
