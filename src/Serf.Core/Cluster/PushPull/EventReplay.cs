@@ -87,13 +87,11 @@ internal sealed class EventReplay(
 
         ClusterMember? dialled = DialledMember;
         from = mayHealPartition && dialled is not { KeepsEvents: true } ? 0 : from;
-        if (stored is not null)
-        {
-            // Gossip may have brought single events from before this node joined. A peer that returns would conclude
-            // from them that the state has all that it has missed, and deliver them ahead of those that it lacks.
-            from = Math.Max(from, eventState.TimeMin);
-        }
 
+        // Gossip may have brought single events from before this node joined. A peer that returns would conclude from
+        // them that the state has all that it has missed, and deliver them ahead of those that it lacks. A store brings
+        // them back after a restart. Without one, a later join may have raised the cutoff above a past that is whole.
+        from = Math.Max(from, stored is null ? eventState.EmptyBefore : eventState.TimeMin);
         eventState.Buffer.CopyTo(sent, from, eventState.Clock.Time, FetchedByPeerFrom(dialled));
         Add(sent, ref state);
     }

@@ -108,16 +108,18 @@ public class CatchUpTests
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void What_a_new_member_has_overheard_before_its_join_overtakes_no_missed_event(bool isRestarted)
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    [InlineData(false, false)]
+    public void What_a_new_member_has_overheard_before_its_join_overtakes_no_missed_event(
+        bool hasStore, bool isRestarted)
     {
         // The members still gossip to the address of a machine that is replaced.
         SerfHost replaced = _world.Add("n2", _options, _swim, store: new MemoryDirectory());
         replaced.Join([_peer]);
         _world.Run(6);
         _world.Kill(replaced);
-        MemoryDirectory folder = new();
+        MemoryDirectory? folder = hasStore ? new() : null;
         SerfHost late = _world.Add("n2", _options, _swim, replaced.Address, store: folder);
         _world.Net.StreamPasses = (_, _) => false;
         _peer.BeginEvent("first", "");
