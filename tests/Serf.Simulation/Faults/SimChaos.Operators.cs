@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
@@ -17,6 +18,18 @@ internal sealed partial class SimChaos
     private const int StrayKeyCountMax = 3;
 
     private readonly List<byte[]> _strayKeys = [];
+
+    // Leads from each slot to the one that stands for all that it has met in any life, itself or through others.
+    private readonly Dictionary<int, int> _met = [];
+
+    /// <summary>Two nodes have exchanged states.</summary>
+    public void NoteMeeting(SimHost one, SimHost other)
+    {
+        if (ClusterOf(one) != ClusterOf(other))
+        {
+            _met[ClusterOf(one)] = ClusterOf(other);
+        }
+    }
 
     private void Ask()
     {
@@ -96,6 +109,31 @@ internal sealed partial class SimChaos
             world.Schedule(_joinByHandPause, JoinForgotten);
         }
     }
+
+    // Nodes that were joined only to each other, while all others were down, are a second cluster. Without seeds, no
+    // node has an address in the other one.
+    private void JoinStrangers()
+    {
+        List<SimHost> joined = [.. world.Hosts.OfType<SimHost>().Where(IsJoined)];
+        if (joined.Find(host => ClusterOf(host) != ClusterOf(joined[0])) is { } stranger)
+        {
+            stranger.Join([new JoinTarget(joined[0].Address.ToString(), joined[0].Address, null)]);
+            world.Schedule(_joinByHandPause, JoinStrangers);
+        }
+    }
+
+    private int ClusterOf(SimHost host)
+    {
+        int slot = host.Slot;
+        while (_met.TryGetValue(slot, out int next))
+        {
+            slot = next;
+        }
+
+        return slot;
+    }
+
+    private static bool IsJoined(SimHost host) => host.HasJoined || host.Serf.Swim.AliveCount > 1;
 
     private static bool IsKnown(SimHost by, SimHost host) =>
         by.StatusOf(host.Name) is not (MemberStatus.None or MemberStatus.Left);

@@ -132,6 +132,11 @@ internal sealed partial class SimChaos(SimWorld world)
             world.Report.Excuses.Count(NodeExcuses.WorldsWithForcedLeaves);
             world.Schedule(_joinByHandPause, JoinForgotten);
         }
+
+        if (!world.Options.Serf.HasSeeds)
+        {
+            world.Schedule(_joinByHandPause, JoinStrangers);
+        }
     }
 
     private void Repeat(double rate, Action act)
@@ -195,7 +200,7 @@ internal sealed partial class SimChaos(SimWorld world)
         foreach (SimHost? host in world.Random.Shuffled([.. world.Hosts]))
         {
             if (host is not null && !ReferenceEquals(host, joining) && !host.IsLeaving
-                && (host.HasJoined || host.Serf.Swim.AliveCount > 1 || !mustHaveJoined)
+                && (IsJoined(host) || !mustHaveJoined)
                 && targets.Count < JoinTargetCount)
             {
                 targets.Add(new JoinTarget(host.Address.ToString(), host.Address, null));

@@ -127,6 +127,7 @@ internal sealed class SimStream
                 if (isExchange)
                 {
                     _world.Events.Meet(_dialler, acceptor);
+                    _world.Chaos.NoteMeeting(_dialler, acceptor);
                 }
             });
         }
