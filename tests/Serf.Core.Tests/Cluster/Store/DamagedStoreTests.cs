@@ -225,6 +225,23 @@ public class DamagedStoreTests
         Assert.Empty(added);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_head_that_has_lost_its_end_is_taken_from_its_copy(bool isZeroed)
+    {
+        Assert.Null(Open().SetLineages([new(7, 123)]));
+        byte[] whole = _folder.Files["head"];
+        for (int size = 0; size < whole.Length - 1; size++)
+        {
+            _folder.Files["head"] = [.. whole[..size], .. new byte[isZeroed ? whole.Length - size : 0]];
+
+            _ = StoreHeader.Read(_folder, new ListLog(_lines));
+
+            Assert.Equal(whole, _folder.Files["head"]);
+        }
+    }
+
     [Fact]
     public void A_damaged_note_hides_none_of_the_events_after_it()
     {

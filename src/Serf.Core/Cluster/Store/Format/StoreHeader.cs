@@ -86,28 +86,19 @@ internal sealed class StoreHeader
     /// <exception cref="SerfException">A later version has written the file.</exception>
     public static StoreHeader? Read(IStoreDirectory directory, ILog log)
     {
-        StoreHeader? head = null;
-        bool isWhole = true;
-        foreach (string name in (string[])[File, CopyFile])
+        (StoreHeader? first, byte[] content) = Read(directory, File, log);
+        (StoreHeader? copy, byte[] copied) = Read(directory, CopyFile, log);
+
+        // A file that has lost its last lines looks like one of an early release, which has no checksum either.
+        ReadOnlySpan<byte> rest = content.AsSpan().TrimEnd((byte)0);
+        if (first is not null && copy is not null && rest.Length < copied.Length && copied.StartsWith(rest))
         {
-            if (StoreSalvage.Find(directory, name) is not { } file)
-            {
-                isWhole = false;
-                continue;
-            }
-
-            using ByteBuffer content = new();
-            string? error = directory.Read(name, 0, (int)Math.Min(file.Size, SizeMax), content);
-            StoreHeader? read = error is null ? Parse(content.Written) : null;
-            if (read is null)
-            {
-                log.Write(LogLevel.Err, $"serf: Event store: {name} is damaged, rewriting it");
-                isWhole = false;
-            }
-
-            head ??= read;
+            ReportDamage(File, log);
+            first = null;
         }
 
+        StoreHeader? head = first ?? copy;
+        bool isWhole = first is not null && copy is not null;
         if (!isWhole && head is not null)
         {
             _ = head.Write(directory);
@@ -134,6 +125,8 @@ internal sealed class StoreHeader
     /// <exception cref="SerfException">A later version has written it.</exception>
     public static StoreHeader? Parse(ReadOnlySpan<byte> content)
     {
+        // A file that has only NUL bytes after its version would otherwise look like one of a later version.
+        content = content.TrimEnd((byte)0);
         string[] lines = Encoding.UTF8.GetString(content).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         int end = content.LastIndexOf(CheckWord);
         if (lines.Length == 0)
@@ -174,6 +167,28 @@ internal sealed class StoreHeader
 
         return isWhole ? head : null;
     }
+
+    /// <returns>No head if the file is missing or damaged.</returns>
+    private static (StoreHeader? Head, byte[] Content) Read(IStoreDirectory directory, string name, ILog log)
+    {
+        if (StoreSalvage.Find(directory, name) is not { } file)
+        {
+            return (null, []);
+        }
+
+        using ByteBuffer content = new();
+        string? error = directory.Read(name, 0, (int)Math.Min(file.Size, SizeMax), content);
+        StoreHeader? head = error is null ? Parse(content.Written) : null;
+        if (head is null)
+        {
+            ReportDamage(name, log);
+        }
+
+        return (head, content.Written.ToArray());
+    }
+
+    private static void ReportDamage(string name, ILog log) =>
+        log.Write(LogLevel.Err, $"serf: Event store: {name} is damaged, rewriting it");
 
     private byte[] ToBytes()
     {
