@@ -119,7 +119,7 @@ internal sealed class OnceWorkload : Workload
             return;
         }
 
-        foreach (Machine gone in Cluster.Machines.FindAll(static machine => machine.IsRetired))
+        foreach (Machine gone in Cluster.Machines.FindAll(static one => one is { LifeCount: > 0, Agent: null }))
         {
             agents[0].Host.ForceLeave(ByteString.FromText(gone.Name), prune: true);
         }
