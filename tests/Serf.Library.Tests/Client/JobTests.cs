@@ -45,6 +45,10 @@ public sealed class JobTests : IAsyncDisposable
 
         Assert.Equal(JobStatus.Succeeded, (await ResultAsync(client, await client.SendJobAsync("q", ""))).Status);
 
+        // Jobs start in no particular order, so the last one can overtake others.
+        await TestHost.UntilAsync(
+            async () => (await agent.SucceedAsync("queue")).Contains("20 (next in", StringComparison.Ordinal),
+            "the first run of each job");
         Assert.Matches(@"20 \(next in (2h0m|1h59m)\)", await agent.SucceedAsync("queue"));
         options.Backoff = (TimeSpan.FromHours(6), TimeSpan.FromHours(2));
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(async () => await client.HandleJobsAsync("r", _held.HandleAsync, options));
