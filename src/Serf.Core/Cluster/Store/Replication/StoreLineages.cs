@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 
 namespace Serf.Cluster.Store.Replication;
 
@@ -18,6 +19,10 @@ internal static class StoreLineages
     /// </returns>
     public static ulong? OwnSince(IReadOnlyList<StoreLineage> own, IReadOnlyList<StoreLineage> other) =>
         FirstOfCommon(own, other, static (mine, _) => mine.Since);
+
+    /// <returns>The Lamport time from which no event is of the separate past of another cluster.</returns>
+    public static ulong MergedAt(IReadOnlyList<StoreLineage> own) =>
+        own.Count == 0 ? 0 : own.Max(static lineage => lineage.Since);
 
     /// <summary>Adopts a peer's lineages, starting at the time from which both stores share them.</summary>
     /// <param name="shared">
