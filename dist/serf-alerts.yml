@@ -139,8 +139,8 @@ groups:
     annotations:
       summary: "Events were lost on {{ $labels.member }}"
       description: >-
-        Read the agent's log, and send the events again if they are needed. The alert ends 10 minutes after the last
-        loss.
+        Read the agent's log. A member that is down may still bring the events. Otherwise send them again if they are
+        needed. The alert ends when all have arrived, or 10 minutes after the last loss.
 
   - alert: SerfReloadFailed
     expr: max by (job, member) (serf_alarm{kind="reload-failed"})

@@ -13,6 +13,8 @@ internal sealed class UserEventState(EventBuffer buffer)
     /// <summary>Recent events, to recognise duplicates and to replay.</summary>
     public EventBuffer Buffer { get; } = buffer;
 
+    public MissedTimes Missed { get; } = new();
+
     /// <summary>
     /// Earlier events are not delivered: a snapshot shows that they were delivered before, or a join asked to
     /// skip them.

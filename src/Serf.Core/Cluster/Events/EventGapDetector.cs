@@ -15,9 +15,10 @@ namespace Serf.Cluster.Events;
 /// While there is a gap, the node therefore asks other members for all events since the gap.
 /// </summary>
 /// <param name="isFetching">Whether events are arriving from the store of a member.</param>
+/// <param name="mergedAt">See <see cref="Store.Replication.StoreLineages.MergedAt"/>; 0 without a store.</param>
 internal sealed class EventGapDetector(
     NodeContext node, UserEventState eventState, EventBufferRetention retention, IMemberView members,
-    Func<Instant, bool> isFetching)
+    Func<Instant, bool> isFetching, Func<ulong> mergedAt)
     : NodePart(node)
 {
     // How often missing events are asked for. Several members are asked before the timeout, and whole
@@ -246,24 +247,37 @@ internal sealed class EventGapDetector(
 
         // If another member had no event of that time either, no event existed: the original skips a time
         // when two events begin at once, and an event that a full disk has refused leaves one unused.
-        ulong from = _completeTo;
         if (_answeredAt < settled)
         {
-            ulong floor = Math.Clamp(eventState.Floor, from, end);
-            ulong missed = floor - from;
-            for (ulong time = floor; time < end; time++)
-            {
-                missed += eventState.Buffer.Holds(time) ? 0UL : 1UL;
-            }
+            // The past of a cluster that has merged with this one was not meant for this node.
+            CountMissed(Math.Clamp(mergedAt(), _completeTo, end), end);
+        }
 
+        _completeTo = end;
+        SkipComplete();
+    }
+
+    private void CountMissed(ulong from, ulong end)
+    {
+        ulong floor = Math.Clamp(eventState.Floor, from, end);
+        ulong missed = floor - from;
+        eventState.Missed.Add(from, floor);
+        for (ulong time = floor; time < end; time++)
+        {
+            if (!eventState.Buffer.Holds(time))
+            {
+                missed++;
+                eventState.Missed.Add(time, time + 1);
+            }
+        }
+
+        if (missed > 0)
+        {
             MissedCount += missed;
             Node.Log.Write(
                 LogLevel.Warn,
                 $"serf: user events were missed: {missed} Lamport times between {from} and {end}");
         }
-
-        _completeTo = end;
-        SkipComplete();
     }
 
     // Ask members in turn, because not all of them keep that many events. Each node starts with a different

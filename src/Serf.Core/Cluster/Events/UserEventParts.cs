@@ -3,6 +3,7 @@ using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
+using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Events;
@@ -18,7 +19,8 @@ internal sealed class UserEventParts
         EventBufferRetention retention = new(node, eventState, members, lost);
         EventCollisionResolver collisions = new(node, SendAgain);
         Gaps = new EventGapDetector(
-            node, eventState, retention, members, now => Stored?.Fetcher.IsFlowing(now) == true);
+            node, eventState, retention, members, now => Stored?.Fetcher.IsFlowing(now) == true,
+            () => StoreLineages.MergedAt(Stored?.Writer.Lineages ?? []));
         Stored = store is null
             ? null
             : new StoredDelivery(

@@ -358,6 +358,7 @@ internal sealed class UserEventProcessor(
 
         retention.Schedule(now);
         gaps.Check(now);
+        eventState.Missed.RecordArrival(message.LamportTime);
         eventState.LastAt = now;
         UserEvent accepted = new(message.LamportTime, kept.Name, kept.Payload, message.Coalesce, _lastAccepted)
         {

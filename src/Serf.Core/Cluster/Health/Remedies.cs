@@ -30,8 +30,8 @@ internal static class Remedies
     public const string OfLostPings =
         "Let UDP through on the gossip port in both directions, or reduce the load on that server and its network";
 
-    public const string OfLostEvents =
-        "Read the agent's log, and send the events again if they are needed. This ends 10 minutes after the last loss";
+    public const string OfLostEvents = "Read the agent's log. A member that is down may still bring the events. "
+        + "Otherwise send them again if they are needed. This ends when all have arrived, or after 10 minutes";
 
     public const string OfHangingHandler = "Kill its process. Give it the option timeout:, within which a long run "
         + "raises no alarm. To see there what runs: serf handlers";

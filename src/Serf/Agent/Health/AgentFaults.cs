@@ -33,7 +33,7 @@ internal sealed class AgentFaults(EventRouter router, LiveSettings settings, Age
     public void Advance(Instant now)
     {
         ulong lostCount = router.Node.LostEventCount + router.Node.LostJobCount + (ulong)router.Handlers.DroppedCount;
-        _trends.RecordLostEvents(lostCount, now);
+        _trends.RecordLostEvents(lostCount, router.Node.RecoveredEventCount, now);
         if (now >= NextDeadline)
         {
             NextDeadline = now + LossTrends.PingWindow;

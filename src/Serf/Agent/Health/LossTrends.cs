@@ -19,19 +19,21 @@ internal sealed class LossTrends
     private static readonly TimeSpan _lossLifetime = TimeSpan.FromMinutes(10);
 
     private ulong _lostEventCount;
+    private ulong _recoveredCount;
     private Instant _lossEndsAt = Instant.LongAgo;
     private long _pingCount;
     private long _lostPingCount;
     private int _lossyWindowCount;
 
-    public void RecordLostEvents(ulong total, Instant now)
+    /// <param name="recoveredTotal">Those of them that have arrived after all.</param>
+    public void RecordLostEvents(ulong total, ulong recoveredTotal, Instant now)
     {
         if (total > _lostEventCount)
         {
             _lossEndsAt = now + _lossLifetime;
         }
 
-        _lostEventCount = total;
+        (_lostEventCount, _recoveredCount) = (total, recoveredTotal);
     }
 
     public void RecordPings(long total, long lostTotal)
@@ -48,9 +50,10 @@ internal sealed class LossTrends
             faults.Add(new(Alarm.PingsLost));
         }
 
-        if (now < _lossEndsAt)
+        ulong missingCount = _lostEventCount - _recoveredCount;
+        if (now < _lossEndsAt && missingCount > 0)
         {
-            faults.Add(new(Alarm.EventsLost, reason: $"{_lostEventCount} since the start of the agent"));
+            faults.Add(new(Alarm.EventsLost, reason: $"{missingCount} since the start of the agent"));
         }
     }
 }

@@ -188,6 +188,39 @@ public class CatchUpTests
     }
 
     [Fact]
+    public void Events_that_were_counted_as_lost_are_recovered_when_their_holder_returns()
+    {
+        ClusterWorld world = new(56);
+        SerfOptions options = _options with { ReplaysOnJoin = false };
+        (MemoryDirectory holderFolder, MemoryDirectory folder) = (new(), new());
+        SerfHost holder = world.Add("holder", options, _swim, store: holderFolder);
+        SerfHost node = world.Add("node", options, _swim, store: folder);
+        node.Join([holder]);
+        world.Run(6);
+        holder.BeginEvent("first", "");
+        world.Run(3);
+        world.Kill(node);
+        holder.BeginEvent("missed", "1");
+        holder.BeginEvent("missed", "2");
+        world.Run(30);
+        SerfHost newer = world.Add("newer", options, _swim, store: new MemoryDirectory());
+        newer.Join([holder], ignoreOld: true);
+        world.Run(6);
+        world.Kill(holder);
+        world.Run(60);
+
+        node = world.Add("node", options, _swim, node.Address, store: folder);
+        node.Join([newer]);
+        world.Run(60);
+        Assert.Equal((2UL, 0UL), (node.Serf.LostEventCount, node.Serf.RecoveredEventCount));
+
+        world.Add("holder", options, _swim, holder.Address, store: holderFolder).Join([node]);
+        world.Run(60);
+        Assert.Equal(2, node.CountOf("user missed"));
+        Assert.Equal((2UL, 2UL), (node.Serf.LostEventCount, node.Serf.RecoveredEventCount));
+    }
+
+    [Fact]
     public void A_peer_that_shares_only_the_end_of_a_block_does_not_keep_a_node_from_fetching_the_rest()
     {
         ClusterWorld world = new(54);

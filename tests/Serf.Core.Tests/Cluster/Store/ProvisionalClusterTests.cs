@@ -114,6 +114,33 @@ public sealed class ProvisionalClusterTests
         Assert.Empty(Of("a", "past"));
     }
 
+    [Fact]
+    public void The_first_event_after_a_merge_brings_no_past_to_a_node_that_has_not_met_its_sender()
+    {
+        SerfHost old = StartOld();
+        (SerfHost a, _) = StartPair(_founder);
+
+        a.Join([old], ignoreOld: true);
+        _world.Run(0.3);
+        Send(old, "later", 1);
+        _world.Run(60);
+
+        Assert.Empty(Of("a", "past").Concat(Of("b", "past")));
+        Assert.All(_machines.Keys, name => Assert.Equal(["later 0"], Of(name, "later")));
+    }
+
+    [Fact]
+    public void The_past_of_another_cluster_is_no_loss()
+    {
+        SerfHost old = StartOld();
+        (SerfHost a, _) = StartPair(_founder);
+
+        Join(a, old);
+        _world.Run(120);
+
+        Assert.All(_world.Hosts, static host => Assert.Equal(0UL, host.Serf.LostEventCount));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

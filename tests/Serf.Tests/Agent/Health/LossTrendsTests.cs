@@ -14,14 +14,27 @@ public sealed class LossTrendsTests
     [Fact]
     public void Lost_events_count_for_ten_minutes_after_the_last()
     {
-        _trends.RecordLostEvents(0, At(0));
+        _trends.RecordLostEvents(0, 0, At(0));
         Assert.Empty(Kinds(0));
 
-        _trends.RecordLostEvents(3, At(1));
-        _trends.RecordLostEvents(3, At(9));
+        _trends.RecordLostEvents(3, 0, At(1));
+        _trends.RecordLostEvents(3, 0, At(9));
 
         Assert.Equal([Alarm.EventsLost], Kinds(10));
         Assert.Empty(Kinds(11));
+    }
+
+    [Fact]
+    public void Lost_events_count_until_all_have_arrived()
+    {
+        _trends.RecordLostEvents(3, 2, At(1));
+        Assert.Equal([Alarm.EventsLost], Kinds(1));
+
+        _trends.RecordLostEvents(3, 3, At(2));
+        Assert.Empty(Kinds(2));
+
+        _trends.RecordLostEvents(4, 3, At(3));
+        Assert.Equal([Alarm.EventsLost], Kinds(3));
     }
 
     [Fact]

@@ -602,6 +602,7 @@ internal sealed class CatchUp(
     private void RecordLoss(ulong from, ulong to)
     {
         LostCount += to - from;
+        eventState.Missed.Add(from, to);
         Node.Log.Write(
             LogLevel.Warn,
             $"serf: user events were missed: no member still has the events from time {from} "
