@@ -289,16 +289,12 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
 
         ulong since = Math.Min(
             log.Hasty.GetValueOrDefault(next, ulong.MaxValue), log.Overtaken.GetValueOrDefault(late.Number, ulong.MaxValue));
-
-        // A node must run the copy of an event from before its arrival, and cannot put it ahead of a later original.
-        bool followsOriginal = log.Arrivals.Find(one => one.Number == next).FirstTime == 0;
-        ulong sentTime = late.FirstTime > 0 && followsOriginal ? late.FirstTime : late.Time;
-        if (sentTime >= since && _logs.Keys.All(store => late.Time >= FloorOf(store)))
+        if (late.Time >= since && _logs.Keys.All(store => late.Time >= FloorOf(store)))
         {
             return $"event {late.Number} came after event {next} of the same sender";
         }
 
-        excuses.Use(sentTime < since ? NodeExcuses.OutOfOrderBeforeMeeting : NodeExcuses.OutOfOrderAfterDrop);
+        excuses.Use(late.Time < since ? NodeExcuses.OutOfOrderBeforeMeeting : NodeExcuses.OutOfOrderAfterDrop);
         return null;
     }
 
@@ -383,5 +379,4 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
 /// <param name="Position">Its place there.</param>
 /// <param name="Number">The same for the event on all nodes.</param>
 /// <param name="Time">The Lamport time that the node knows it by.</param>
-/// <param name="FirstTime">For a copy, the time under which the event was first sent; otherwise 0.</param>
-internal readonly record struct StoredArrival(ulong Position, int Number, ulong Time, ulong FirstTime = 0);
+internal readonly record struct StoredArrival(ulong Position, int Number, ulong Time);

@@ -302,5 +302,5 @@ internal sealed class SimEvents
             : -1 - (int)((userEvent.Id.Hash ^ userEvent.LamportTime) % int.MaxValue);
 
     private static StoredArrival ArrivalOf(UserEvent userEvent) =>
-        new(userEvent.Position, NumberOf(userEvent), userEvent.LamportTime, userEvent.Origin.FirstTime);
+        new(userEvent.Position, NumberOf(userEvent), userEvent.LamportTime);
 }
