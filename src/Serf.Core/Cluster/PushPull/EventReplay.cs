@@ -329,7 +329,12 @@ internal sealed class EventReplay(
 
             _ = Replay(view.Events, storedFrom, now);
             catchUp.EndReplay(isCaughtUp: false, now);
-            eventState.MissedFrom = earliest <= eventState.MissedFrom ? storedFrom : eventState.MissedFrom;
+
+            // The state had all that the peer's store lacks, so only the stored events are still missing.
+            if (earliest <= eventState.MissedFrom)
+            {
+                eventState.MissedFrom = storedFrom;
+            }
         }
 
         bool isArrival = isFirst && !HasPast && !stored.Unsent.ArePast;
