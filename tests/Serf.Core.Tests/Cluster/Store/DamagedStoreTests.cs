@@ -243,6 +243,20 @@ public class DamagedStoreTests
     }
 
     [Fact]
+    public void A_head_and_a_copy_that_have_both_lost_their_end_are_not_believed()
+    {
+        Assert.Null(Open().SetLineages([new(7, 123)]));
+        byte[] whole = _folder.Files["head"];
+        for (int size = 0; size < whole.Length - 1; size++)
+        {
+            _folder.Files["head"] = whole[..size];
+            _folder.Files["head-copy"] = whole[..size];
+
+            Assert.Null(StoreHeader.Read(_folder, new ListLog(_lines)));
+        }
+    }
+
+    [Fact]
     public void A_damaged_note_hides_none_of_the_events_after_it()
     {
         EventStore store = Open();

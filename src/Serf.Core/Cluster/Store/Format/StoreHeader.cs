@@ -86,15 +86,25 @@ internal sealed class StoreHeader
     /// <exception cref="SerfException">A later version has written the file.</exception>
     public static StoreHeader? Read(IStoreDirectory directory, ILog log)
     {
-        (StoreHeader? first, byte[] content) = Read(directory, File, log);
-        (StoreHeader? copy, byte[] copied) = Read(directory, CopyFile, log);
+        (StoreHeader? first, byte[]? content) = Read(directory, File, log);
+        (StoreHeader? copy, byte[]? copied) = Read(directory, CopyFile, log);
+
+        // Each release that writes the copy also writes the checksum.
+        if (copy is not null && !HasCheck(copied))
+        {
+            ReportDamage(CopyFile, log);
+            copy = null;
+        }
 
         // A file that has lost its last lines looks like one of an early release, which has no checksum either.
-        ReadOnlySpan<byte> rest = content.AsSpan().TrimEnd((byte)0);
-        if (first is not null && copy is not null && rest.Length < copied.Length && copied.StartsWith(rest))
+        if (first is not null && copied is not null && !HasCheck(content))
         {
-            ReportDamage(File, log);
-            first = null;
+            // If the copy is whole and differs, an early release has written the head since.
+            if (copy is null || copied.StartsWith(content.AsSpan().TrimEnd((byte)0)))
+            {
+                ReportDamage(File, log);
+                first = null;
+            }
         }
 
         StoreHeader? head = first ?? copy;
@@ -168,12 +178,12 @@ internal sealed class StoreHeader
         return isWhole ? head : null;
     }
 
-    /// <returns>No head if the file is missing or damaged.</returns>
-    private static (StoreHeader? Head, byte[] Content) Read(IStoreDirectory directory, string name, ILog log)
+    /// <returns>No head if the file is missing or damaged, and no content if it is missing.</returns>
+    private static (StoreHeader? Head, byte[]? Content) Read(IStoreDirectory directory, string name, ILog log)
     {
         if (StoreSalvage.Find(directory, name) is not { } file)
         {
-            return (null, []);
+            return (null, null);
         }
 
         using ByteBuffer content = new();
@@ -186,6 +196,8 @@ internal sealed class StoreHeader
 
         return (head, content.Written.ToArray());
     }
+
+    private static bool HasCheck(ReadOnlySpan<byte> content) => content.IndexOf(CheckWord) >= 0;
 
     private static void ReportDamage(string name, ILog log) =>
         log.Write(LogLevel.Err, $"serf: Event store: {name} is damaged, rewriting it");
