@@ -41,6 +41,9 @@ internal sealed class StoreMeetings
         return since;
     }
 
+    /// <returns>The stores that have met another one.</returns>
+    public object[] Joined() => [.. _met.Keys.Where(store => _met[store].Count > 1)];
+
     private void Learn(object store, KeyValuePair<object, ulong>[] known, ulong shared)
     {
         foreach ((object third, ulong since) in known.Where(pair => !Of(store).ContainsKey(pair.Key)))

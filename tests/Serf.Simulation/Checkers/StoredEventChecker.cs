@@ -33,11 +33,12 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
     /// <summary>The first node takes the second for alive, and that one runs.</summary>
     public required Func<object, object, bool> Knows { get; init; }
 
-    private readonly Dictionary<int, (object Sender, Instant At)> _sent = [];
+    private readonly Dictionary<int, SentEvent> _sent = [];
     private readonly Dictionary<object, NodeLog> _logs = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>A node with a store sends an event. Its later ones have higher numbers.</summary>
-    public void Send(int number, object sender, Instant now) => _sent.Add(number, (sender, now));
+    public void Send(int number, object sender, Instant now) =>
+        _sent.Add(number, new SentEvent(sender, now, meetings.Joined()));
 
     /// <summary>The sender received confirmation that the event is sent.</summary>
     public void Confirm(int number) => Of(_sent[number].Sender).Confirmed.Add(number);
@@ -199,6 +200,12 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
             Dictionary<object, ulong> since = running.ToDictionary(one => one.Node, one => meetings.Since(node, one.Node));
             foreach (int number in copies.Keys.Where(number => !Of(node).Numbers.Contains(number)).Order())
             {
+                if (IsBeforeJoin(node, number))
+                {
+                    used.Use(NodeExcuses.MissingBeforeMeeting);
+                    continue;
+                }
+
                 List<(object Holder, ulong Time)> shared = copies[number].FindAll(copy => copy.Time >= since[copy.Holder]);
                 if (shared.Find(copy => copy.Time >= Math.Max(FloorOf(copy.Holder), FloorOf(node)))
                     is ({ } holder, ulong time))
@@ -212,6 +219,19 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
         }
 
         return null;
+    }
+
+    // The copy of such an event has a later time. The node must not run it after the sender's next event.
+    private bool IsBeforeJoin(object node, int number)
+    {
+        if (!_sent.TryGetValue(number, out SentEvent sent) || sent.Joined.Contains(node))
+        {
+            return false;
+        }
+
+        ulong since = meetings.Since(node, sent.Sender);
+        return Of(sent.Sender).Arrivals.Exists(own => own.Number == number && own.Time < since)
+            && Of(node).OfSender(sent.Sender).Max > number;
     }
 
     private bool Offers(object holder, object node, StoredArrival arrival) =>
@@ -232,7 +252,7 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
     // The event has not waited, although its sender had the one before it in its store.
     private void NoteOvertaken(object node, NodeLog log, int number, Instant now)
     {
-        if (!_sent.TryGetValue(number, out (object Sender, Instant At) sent) || sent.Sender == node
+        if (!_sent.TryGetValue(number, out SentEvent sent) || sent.Sender == node
             || now - sent.At >= _longPatience)
         {
             return;
@@ -261,7 +281,7 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
             return $"event {arrival.Number} came twice, with the times {first} and {arrival.Time}";
         }
 
-        if (!isOrdered || !_sent.TryGetValue(arrival.Number, out (object Sender, Instant At) sent))
+        if (!isOrdered || !_sent.TryGetValue(arrival.Number, out SentEvent sent))
         {
             return null;
         }
@@ -297,6 +317,9 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
         excuses.Use(late.Time < since ? NodeExcuses.OutOfOrderBeforeMeeting : NodeExcuses.OutOfOrderAfterDrop);
         return null;
     }
+
+    /// <param name="Joined">The stores that had met another one by then.</param>
+    private readonly record struct SentEvent(object Sender, Instant At, object[] Joined);
 
     /// <summary>All that one node got in its lives.</summary>
     private sealed class NodeLog

@@ -11,6 +11,9 @@ namespace Serf.Cluster.Store;
 /// </summary>
 internal sealed partial class EventStore
 {
+    /// <summary>Null unless the node has joined its first cluster since this start.</summary>
+    internal ArrivalCutoff? Cutoff { get; set; }
+
     /// <summary>Finds this node's events before a Lamport time that have no copy from that time on.</summary>
     /// <param name="sender">The node, as in <see cref="EventOrigin.Sender"/>.</param>
     /// <param name="countMax">Only the last so many events are considered.</param>
@@ -72,7 +75,7 @@ internal sealed partial class EventStore
         return times;
     }
 
-    private bool HasHadOriginal(UserEvent userEvent)
+    private bool IsNeedlessCopy(UserEvent userEvent)
     {
         EventOrigin origin = userEvent.Origin;
         if (origin.FirstTime == 0)
@@ -82,6 +85,11 @@ internal sealed partial class EventStore
         }
 
         if (userEvent.IsOwn)
+        {
+            return true;
+        }
+
+        if (Cutoff?.Excludes(origin) == true)
         {
             return true;
         }

@@ -393,7 +393,7 @@ internal sealed partial class EventStore
         }
 
         long acceptedAt = userEvent.AcceptedAt == 0 ? now : userEvent.AcceptedAt;
-        if (HasHadOriginal(userEvent))
+        if (IsNeedlessCopy(userEvent))
         {
             WriteForPeers(userEvent, acceptedAt);
             return false;
@@ -410,6 +410,7 @@ internal sealed partial class EventStore
 
         _written.Enqueue(new WrittenEvent(start, _output.Length, userEvent.Id, acceptedAt));
         ExcludeOriginal(userEvent);
+        Cutoff?.Record(userEvent.Origin);
         return true;
     }
 

@@ -85,6 +85,43 @@ public sealed class ProvisionalClusterTests
     }
 
     [Fact]
+    public void A_node_that_joined_between_two_events_does_not_run_the_first_after_the_second()
+    {
+        SerfHost old = StartOld();
+        (SerfHost a, SerfHost b) = StartPair(_joiner);
+        Send(a, "a", 2);
+        Join(Start("late", _joiner), b);
+        Send(a, "a", 1, first: 2);
+
+        Join(b, old);
+        Send(a, "a", 1, first: 3);
+        _world.Run(60);
+
+        Assert.Equal(["a 2", "a 3"], Of("late", "a"));
+        Assert.Equal(["a 0", "a 1", "a 2", "a 3"], Of("old1", "a"));
+        Assert.All(_world.Hosts, static host => Assert.Equal(0UL, host.Serf.LostEventCount));
+    }
+
+    [Fact]
+    public void The_copies_of_a_new_machine_with_the_name_of_a_member_are_delivered()
+    {
+        SerfHost old = StartOld();
+        SerfHost replaced = Start("a", _joiner);
+        Join(replaced, old);
+        Join(Start("late", _joiner), old);
+        Send(replaced, "before", 1);
+        _world.Kill(replaced);
+        _machines["a"] = _machines["a"] with { Folder = new() };
+        (SerfHost a, SerfHost b) = StartPair(_joiner);
+        Send(a, "a", 2);
+
+        Join(b, old);
+        _world.Run(60);
+
+        Assert.Equal(["a 0", "a 1"], Of("late", "a"));
+    }
+
+    [Fact]
     public void An_equal_event_in_the_past_of_the_older_cluster_is_another_event()
     {
         SerfHost old = StartOld();

@@ -28,6 +28,7 @@ internal sealed class StoredDelivery
     private readonly Action<EventId> _forgetOwn;
     private readonly ReorderBuffer _reorderBuffer;
     private readonly GapRecovery _gapRecovery;
+    private readonly IMemberView _members;
     private readonly BroadcastQueues _broadcasts;
     private readonly uint _sender;
     private readonly ulong _lastTime;
@@ -56,6 +57,7 @@ internal sealed class StoredDelivery
         _eventState = eventState;
         _recordOwn = recordOwn;
         _forgetOwn = forgetOwn;
+        _members = members;
         _broadcasts = broadcasts;
         _sender = EventOrigin.HashOf(node.Name.Span);
         Writer = new StoreWriter(node, store.Store, store.Runner, eventState, dispatcher, OnRejected);
@@ -114,7 +116,9 @@ internal sealed class StoredDelivery
     {
         if (!Writer.HasPast)
         {
-            Writer.Arrive(Math.Max(_eventState.TimeMin, 1));
+            HashSet<uint> present = [.. _members.FindOthers(static member => member.Status == MemberStatus.Alive)
+                .ConvertAll(static member => EventOrigin.HashOf(member.Name.Span))];
+            Writer.Arrive(Math.Max(_eventState.TimeMin, 1), new ArrivalCutoff(_eventState.TimeMin, present));
         }
 
         // A default store does not hold events until it has caught up, so their times may be too old for other members.
