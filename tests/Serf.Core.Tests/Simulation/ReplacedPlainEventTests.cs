@@ -1,4 +1,5 @@
 using System;
+using System.Text;
 using Serf.Cluster;
 using Serf.Rollouts;
 using Serf.Simulation.Agents;
@@ -60,6 +61,30 @@ public sealed class ReplacedPlainEventTests
         _cluster.Run(90);
 
         Assert.Equal([false, true, false], away.Runs.ConvertAll(KeptRunChecker.IsPlain));
+    }
+
+    [Fact]
+    public void A_node_that_has_a_batch_without_its_record_skips_it_also_after_later_plain_events()
+    {
+        (Machine entry, Machine away) = (AddMachine(), AddMachine());
+        _cluster.Form(2);
+        _cluster.Run(3);
+        _cluster.Isolate([away.Slot], seconds: 120);
+        away.Agent!.Send(_subject.Name, "older"u8.ToArray(), coalesce: false, static (_, _) => { });
+        entry.Agent!.Send(_subject.Name, "first"u8.ToArray(), coalesce: false, static (_, _) => { });
+        _cluster.Run(30);
+
+        // A rollout that has failed sends no record.
+        Clients.IsCalm = false;
+        _cluster.Observers.Add(new FailingBatches());
+        RollOut(entry);
+        entry.Agent.Send(_subject.Name, "second"u8.ToArray(), coalesce: false, static (_, _) => { });
+        entry.Agent.Send(_subject.Name, "third"u8.ToArray(), coalesce: false, static (_, _) => { });
+        _cluster.Run(240);
+
+        Assert.Equal(
+            ["first", "second", "third"],
+            entry.Runs.FindAll(KeptRunChecker.IsPlain).ConvertAll(static run => Encoding.UTF8.GetString(run.Event.Payload!)));
     }
 
     [Theory]

@@ -19,6 +19,9 @@ internal struct RecordedRun
     /// <inheritdoc cref="RunRecord.RestartCount"/>
     public int RestartCount { get; init; }
 
+    /// <summary>For a plain event: the <see cref="LastKeptBatchTime"/> of the run before. It is not stored.</summary>
+    public ulong KeptBatchTimeBefore { get; init; }
+
     /// <summary>Null until <see cref="Mark"/> is read.</summary>
     public RunMark? KnownMark { get; set; }
 
@@ -62,6 +65,10 @@ internal struct RecordedRun
 
     /// <summary>Null unless <see cref="IsOfBatch"/>.</summary>
     public readonly UserEvent? Batch => IsOfBatch ? Event ?? EarlierBatch : null;
+
+    /// <summary>The Lamport time of the kept rollout whose batch has run last; 0 for none.</summary>
+    public readonly ulong LastKeptBatchTime =>
+        Batch is { Keep: not null } batch ? batch.Rollout.Time : KeptBatchTimeBefore;
 
     public readonly bool Exists => Event is not null || KnownMark is not null;
 

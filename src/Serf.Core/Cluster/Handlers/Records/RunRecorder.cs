@@ -95,6 +95,9 @@ internal sealed class RunRecorder(
     public RecordedRun? EarlierRunOf(ByteString key) =>
         _table.Find(key) is { Run.IsOfEarlierAgent: true } slot ? slot.Run : null;
 
+    /// <inheritdoc cref="RecordedRun.LastKeptBatchTime"/>
+    public ulong LastKeptBatchTimeOf(ByteString name) => _table.Find(name)?.Run.LastKeptBatchTime ?? 0;
+
     /// <returns>The deploy of this name; null unless it is in service here, and has a check.</returns>
     public UserEvent? VersionToCheck(ByteString name) => VersionToCheckIn(_table.Find(RecordProbe.KeyOfDeploy(name)));
 
@@ -339,12 +342,22 @@ internal sealed class RunRecorder(
         slot.Before = slot.Run;
         if (!isSame || slot.Run.Event is null)
         {
-            int restartCount = userEvent.Role.IsCatchUp ? slot.Run.RestartCountBefore(userEvent) : 0;
-            long begunAt = userEvent.Keep is null ? 0 : host.Now;
-            slot.Run = new RecordedRun { Event = userEvent, RestartCount = restartCount, BegunAt = begunAt };
+            slot.Run = RunAfter(slot.Run, userEvent);
         }
 
         return slot;
+    }
+
+    private RecordedRun RunAfter(RecordedRun last, UserEvent userEvent)
+    {
+        // The record of that batch may be late, and until then nothing else refuses the plain events before it.
+        if (userEvent.Keep is null)
+        {
+            return new() { Event = userEvent, KeptBatchTimeBefore = last.LastKeptBatchTime };
+        }
+
+        int restartCount = userEvent.Role.IsCatchUp ? last.RestartCountBefore(userEvent) : 0;
+        return new() { Event = userEvent, RestartCount = restartCount, BegunAt = host.Now };
     }
 
     private void Supersede(RecordTable.Slot slot, string reason) =>
