@@ -157,8 +157,25 @@ internal static class Remedies
     public static string OfStoppedAttempt(KeptStatus status) =>
         $"Check that, then repeat its command. To give it up: serf rollback {KeptVersionOf(status)}";
 
-    public static string OfFailedCheck(KeptStatus status) => CautionBeforeForce(status)
-        ?? $"{OutageFirst}. {IfNoOutage}install it again: serf deploy -force {KeptVersionOf(status)}";
+    public static string OfFailedCheck(KeptStatus status)
+    {
+        if (CautionBeforeForce(status) is { } caution)
+        {
+            return caution;
+        }
+
+        // Such a node may be down, which takes seconds to show. With -force, a deploy would go on to the next one.
+        List<string> outOfService = status.Nodes
+            .FindAll(static node => node is { State: KeptNode.Pending or KeptNode.Failed, Version: "" })
+            .ConvertAll(static node => node.Name);
+        if (outOfService.Count > 0)
+        {
+            return $"{OutageFirst}. Get {NameList.Of(outOfService)} into service, "
+                + "before you install it again with -force";
+        }
+
+        return $"{OutageFirst}. {IfNoOutage}install it again: serf deploy -force {KeptVersionOf(status)}";
+    }
 
     /// <summary>A version can be kept although it has taken a node down. It could take the next.</summary>
     /// <returns>Null unless a node is down that has not passed the kept version.</returns>

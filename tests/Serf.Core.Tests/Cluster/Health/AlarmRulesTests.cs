@@ -278,6 +278,20 @@ public sealed class AlarmRulesTests
     }
 
     [Theory]
+    [InlineData(KeptNode.Pending)]
+    [InlineData(KeptNode.Failed)]
+    public void Force_is_not_advised_while_a_node_is_out_of_service_that_still_counts_as_alive(string state)
+    {
+        Node("web1", KeptBatch(1, RecordState.Failed) with { Failure = HealthWait.NotPassed });
+        KeepV1(isUnfinished: false, new("web1", KeptNode.Current, "v1"), new("web2", state, ""));
+
+        Assert.Equal(
+            "If an outage is the cause, mend that first. Get web2 into service, before you install it again with -force",
+            Assert.Single(Report().Notices, static notice => notice.Kind == Alarm.Check).Remedy);
+        Assert.DoesNotContain(Report().Alarms, static alarm => alarm.Remedy.Contains("deploy -force", StringComparison.Ordinal));
+    }
+
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public void A_rollback_alone_is_not_advised_while_the_kept_version_passes_nowhere(bool passesOnOne)
