@@ -118,7 +118,7 @@ internal sealed class ReorderBuffer(UserEventState eventState, StoreWriter write
 
         if (!_waiting.TryGetValue(sender, out WaitingEvents? events))
         {
-            events = new WaitingEvents { Since = now };
+            events = new WaitingEvents(WaitingEvents.AsFirstSent) { Since = now };
             _waiting.Add(sender, events);
         }
 
@@ -289,49 +289,5 @@ internal sealed class ReorderBuffer(UserEventState eventState, StoreWriter write
         {
             events.Since = events.Min.Since;
         }
-    }
-}
-
-/// <summary>
-/// Events that wait for earlier events, in the order of their times. A list for a single sender also records
-/// when each event started waiting.
-/// </summary>
-internal sealed class WaitingEvents() : SortedSet<(UserEvent Event, Instant Since)>(_byTime)
-{
-    private static readonly Comparer<(UserEvent Event, Instant Since)> _byTime =
-        Comparer<(UserEvent Event, Instant Since)>.Create(static (one, other) =>
-            one.Event.LamportTime != other.Event.LamportTime
-                ? one.Event.LamportTime.CompareTo(other.Event.LamportTime)
-                : one.Event.Id.Hash.CompareTo(other.Event.Id.Hash));
-
-    // The event being searched for, and when the search began.
-    private (ulong Time, Instant Since) _wanted;
-
-    public UserEvent First => Min.Event;
-
-    /// <summary>See <see cref="EventOrigin.Sender"/>.</summary>
-    public uint Sender => First.Origin.Sender;
-
-    /// <summary>The Lamport time of the event that they wait for.</summary>
-    public ulong MissingTime => First.Origin.PreviousTime;
-
-    /// <summary>
-    /// When the events started waiting. An earlier event that arrives and must also wait does not change
-    /// this.
-    /// </summary>
-    public Instant Since { get; set; }
-
-    /// <summary>The timeout of the search counts from here. It stands still while events are fetched.</summary>
-    public Instant CountedFrom { get => Instant.Max(field, Since); set; } = Instant.LongAgo;
-
-    /// <summary>When the search for this event began. Only answers to later requests count.</summary>
-    public Instant WantedSince(Instant now)
-    {
-        if (_wanted.Time != MissingTime)
-        {
-            _wanted = (MissingTime, now);
-        }
-
-        return _wanted.Since;
     }
 }

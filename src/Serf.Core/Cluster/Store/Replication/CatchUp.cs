@@ -54,7 +54,7 @@ internal sealed class CatchUp(
     // How many other members are asked if a peer is silent, or its events do not reach back far enough.
     private const int TryCountMax = 3;
 
-    private readonly WaitingEvents _held = new();
+    private readonly WaitingEvents _held = new(WaitingEvents.ByTime);
     private readonly List<Action<Instant>> _waitingCalls = [];
 
     // The Lamport time from which each was fetched. Another peer with the same sum may share more of the block.
