@@ -154,7 +154,7 @@ internal sealed class EventReplay(
 
         bool leavesOut =
             ignoresOld == true && !isInside && !isNewcomer && stored is not { Writer.HasPast: true };
-        if (leavesOut && IsStillNewTo(digest))
+        if (leavesOut && IsStillNewTo(digest, now))
         {
             RaiseStoredCutoff(clusterTime, now);
         }
@@ -200,8 +200,8 @@ internal sealed class EventReplay(
     /// The node has met only other new nodes so far, so a join to this store may raise its cutoff. They send copies of
     /// the events that it then refuses. The members of any other cluster would not, and it may lack some of theirs.
     /// </summary>
-    private bool IsStillNewTo(StoreDigest? digest) => digest is not null && eventState.MissedFrom is null
-        && StoreLineages.IsYounger(stored!.Writer.Lineages, digest.Lineages, node.Effects.WallTime);
+    private bool IsStillNewTo(StoreDigest? digest, Instant now) => digest is not null && eventState.MissedFrom is null
+        && StoreLineages.IsYounger(stored!.Writer.Lineages, digest.Lineages, node.Observer.Clocks.Times(now));
 
     private void RaiseStoredCutoff(ulong time, Instant now)
     {

@@ -49,6 +49,42 @@ public sealed class ProvisionalClusterTests
     }
 
     [Fact]
+    public void An_event_that_gossip_still_carries_at_the_merge_does_not_overtake_the_copies()
+    {
+        SerfHost old = StartOld();
+        (SerfHost a, SerfHost b) = StartPair(_joiner);
+        Send(a, "a", 29);
+        a.BeginEvent("a", "29");
+        _world.Run(0.02);
+
+        Join(b, old);
+
+        string[] all = [.. Enumerable.Range(0, 30).Select(static number => $"a {number}")];
+        Assert.All(_machines.Keys, name => Assert.Equal(all, Of(name, "a")));
+    }
+
+    [Theory]
+    [InlineData(-1)]
+    [InlineData(1)]
+    public void Their_events_reach_the_older_cluster_although_the_first_has_a_wrong_clock(int hours)
+    {
+        SerfHost old = StartOld();
+        SerfHost a = Start("a", _joiner);
+        a.Skew = TimeSpan.FromHours(hours);
+        SerfHost b = Start("b", _joiner);
+        Join(b, a);
+        Send(a, "a", 2);
+        Send(b, "b", 2);
+
+        Join(b, old);
+        _world.Run(60);
+
+        Assert.All(_machines.Keys, name => Assert.Equal(["a 0", "a 1"], Of(name, "a")));
+        Assert.All(_machines.Keys, name => Assert.Equal(["b 0", "b 1"], Of(name, "b")));
+        Assert.Empty(Of("a", "past").Concat(Of("b", "past")));
+    }
+
+    [Fact]
     public void A_sender_that_was_down_sends_its_copies_later_and_only_once()
     {
         SerfHost old = StartOld();

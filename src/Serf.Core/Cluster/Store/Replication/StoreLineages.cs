@@ -44,18 +44,18 @@ internal static class StoreLineages
         return joined.Count > own.Count ? joined : null;
     }
 
-    /// <param name="wallTime">Milliseconds since 1970.</param>
+    /// <param name="clocks">See <see cref="Members.MemberClocks.Times"/>.</param>
     /// <returns>
     /// The Lamport time from which the store is in the oldest of its clusters, if it was only in provisional ones
     /// before; otherwise 0.
     /// </returns>
-    public static ulong ProvisionalUntil(IReadOnlyList<StoreLineage> own, long wallTime)
+    public static ulong ProvisionalUntil(IReadOnlyList<StoreLineage> own, List<long> clocks)
     {
         ulong oldest = ulong.MaxValue;
         ulong until = 0;
         foreach (StoreLineage lineage in own)
         {
-            ulong rank = RankOf(lineage, wallTime);
+            ulong rank = RankOf(lineage, clocks);
             if (rank < oldest)
             {
                 oldest = rank;
@@ -71,20 +71,33 @@ internal static class StoreLineages
     }
 
     /// <summary>A store has no lineages, or only provisional ones, and a peer's cluster is older.</summary>
-    /// <param name="wallTime">Milliseconds since 1970.</param>
-    public static bool IsYounger(IReadOnlyList<StoreLineage> own, IReadOnlyList<StoreLineage> other, long wallTime) =>
-        RankOf(own, wallTime) > RankOf(other, wallTime);
+    /// <param name="clocks">See <see cref="Members.MemberClocks.Times"/>.</param>
+    public static bool IsYounger(
+        IReadOnlyList<StoreLineage> own, IReadOnlyList<StoreLineage> other, List<long> clocks) =>
+        RankOf(own, clocks) > RankOf(other, clocks);
 
     // An older cluster has a lower rank. Those that are not provisional all have the lowest.
-    private static ulong RankOf(StoreLineage lineage, long wallTime) =>
-        lineage.IsProvisionalAt(wallTime) ? lineage.Id : 0;
+    private static ulong RankOf(StoreLineage lineage, List<long> clocks)
+    {
+        // The member that has begun the lineage may have another clock than this node.
+        foreach (long clock in clocks)
+        {
+            if (lineage.IsProvisionalAt(clock))
+            {
+                long ownLeadSeconds = (clocks[0] - clock) / 1000;
+                return unchecked(lineage.Id + (ulong)(ownLeadSeconds << 32));
+            }
+        }
 
-    private static ulong RankOf(IReadOnlyList<StoreLineage> lineages, long wallTime)
+        return 0;
+    }
+
+    private static ulong RankOf(IReadOnlyList<StoreLineage> lineages, List<long> clocks)
     {
         ulong rank = ulong.MaxValue;
         foreach (StoreLineage lineage in lineages)
         {
-            rank = Math.Min(rank, RankOf(lineage, wallTime));
+            rank = Math.Min(rank, RankOf(lineage, clocks));
         }
 
         return rank;
