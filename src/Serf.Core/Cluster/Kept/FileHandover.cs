@@ -91,7 +91,30 @@ internal sealed class FileHandover(
         Resume(now);
     }
 
-    /// <summary>Answers a member that leaves.</summary>
+    /// <inheritdoc cref="CopySurvey"/>
+    public void Survey(EventId id, Action onStored, Instant now)
+    {
+        if (jobs.All.Find(id) is not { } job)
+        {
+            return;
+        }
+
+        using ByteBuffer request = new();
+        new CopyRequest([id]).Write(request);
+        foreach (ClusterMember holder in copies.OtherHoldersOf(job))
+        {
+            _ = peers.Call(holder, request.Written, now, (outcome, _) =>
+            {
+                using ByteBuffer? message = outcome.Response;
+                if (message is not null && CopyResponse.Read(message.Written) is { Statuses: [CopyStatus.Stored] })
+                {
+                    onStored();
+                }
+            });
+        }
+    }
+
+    /// <summary>Answers a member that leaves, or has got the repeat of a large job.</summary>
     public void Respond(CopyRequest request, StreamCall call, Instant now)
     {
         List<CopyStatus> statuses =

@@ -5,13 +5,17 @@ using Serf.Primitives;
 
 namespace Serf.Cluster.WorkQueue;
 
+/// <summary>Asks the other holders of a job's files for their copies.</summary>
+/// <param name="onStored">Runs for each member that has a synced one.</param>
+internal delegate void CopySurvey(EventId job, Action onStored, Instant now);
+
 /// <summary>
 /// Holds back the answer for a large job until its payload has left this node, so that senders cannot outrun the
 /// holders (<c>docs/protocol/queue.md#large-jobs</c>).
 /// </summary>
 /// <param name="hasOtherHolder">Whether a member would fetch the payload of a job.</param>
 internal sealed class FirstCopies(
-    NodeContext node, JobTable table, PieceServer server, Predicate<UserEvent> hasOtherHolder)
+    NodeContext node, JobTable table, PieceServer server, Predicate<UserEvent> hasOtherHolder, CopySurvey survey)
     : NodePart(node)
 {
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(2);
@@ -33,7 +37,7 @@ internal sealed class FirstCopies(
     public void Await(UserEvent job, EventReceipt receipt, FileSet payload, Action answer, Instant now)
     {
         RecordProgress(now);
-        if (!MustWait(job, receipt))
+        if (_isClosed || _isStalled || !hasOtherHolder(job))
         {
             answer();
             return;
@@ -45,7 +49,14 @@ internal sealed class FirstCopies(
             DueAt = now + _interval;
         }
 
-        _waits.Add(new Wait(receipt.Id, payload, answer, now + _waitMax));
+        Wait wait = new(receipt.Id, payload, answer, now + _waitMax);
+        _waits.Add(wait);
+
+        // A member that has got the payload before this agent's start, or from another node, does not fetch it again.
+        if (receipt.IsRepeat && !IsOver(wait, now))
+        {
+            survey(receipt.Id, () => End(wait), now);
+        }
     }
 
     /// <summary>The agent ends, and its clients need their answers first.</summary>
@@ -68,17 +79,6 @@ internal sealed class FirstCopies(
         }
 
         DueAt = _waits.Count == 0 ? Instant.Never : now + _interval;
-    }
-
-    private bool MustWait(UserEvent job, EventReceipt receipt)
-    {
-        // A repeat must not confirm more than the first request does.
-        if (receipt.IsRepeat)
-        {
-            return _waits.Exists(wait => wait.Job == receipt.Id);
-        }
-
-        return !_isClosed && !_isStalled && hasOtherHolder(job);
     }
 
     private void End(Wait wait)

@@ -193,6 +193,66 @@ public sealed class LargeJobTests
         Assert.Equal(orders.Count, _mail.Runs.Count);
     }
 
+    // There are so many jobs that the holders still fetch when the agent has caught up.
+    [Fact]
+    public void Each_job_whose_repeat_is_confirmed_after_a_restart_outlives_its_sender()
+    {
+        _mail.Form();
+        List<EventOrder> orders = [.. Enumerable.Range(0, 200).Select(_ => KeyedOrder(20_000))];
+        _mail.Cluster.Isolate([_mail.Sender.Slot], seconds: 1.5);
+        orders.ForEach(SendUnanswered);
+        _mail.Run(1.4);
+        _mail.Sender.Agent!.Kill(isPowerLost: true);
+        _mail.Run(1);
+        _mail.Cluster.Start(_mail.Sender);
+
+        RepeatAndDie(orders, _mail.Sender);
+        _mail.Run(200);
+
+        Assert.Equal(orders.Count, _mail.Runs.Count);
+    }
+
+    [Fact]
+    public void A_job_whose_repeat_is_confirmed_by_another_agent_outlives_both_senders()
+    {
+        _mail.Cluster.Add();
+        _mail.Cluster.Add();
+        _mail.Form();
+        EventOrder order = KeyedOrder(600_000);
+        SendUnanswered(order);
+        _mail.Cluster.RunUntil(
+            () => SummaryOn(_mail.Third).DelayedCount == 0 ? "the job is not sent" : null, step: 0.0001);
+        _mail.Sender.Agent!.Kill(isPowerLost: true);
+        _mail.Run(3);
+
+        RepeatAndDie([order], _mail.Third);
+        _mail.Run(200);
+
+        Assert.Single(_mail.Runs);
+    }
+
+    // Nobody fetches such a payload again, which must not be taken for holders that are stuck.
+    [Theory]
+    [InlineData(5)]
+    [InlineData(100)]
+    public void A_repeat_does_not_wait_if_members_have_the_payload_or_the_job_has_ended(int seconds)
+    {
+        _mail.Form();
+        SentJob job = _mail.Send(KeyedOrder(600_000));
+        _mail.Run(seconds);
+        _mail.Sender.Agent!.Kill(isPowerLost: true);
+        _mail.Cluster.Start(_mail.Sender);
+        _mail.Run(10);
+
+        foreach (Machine machine in _mail.Cluster.Machines)
+        {
+            SentJob repeat = _mail.Send(job.Order, machine);
+
+            Assert.True(repeat.Receipt.IsRepeat);
+            Assert.InRange((_mail.Now - repeat.CalledAt).TotalSeconds, 0, 0.5);
+        }
+    }
+
     // The steps lead from the write of the payload, through that of the event, to the answer.
     [Theory]
     [InlineData(0)]
@@ -265,6 +325,22 @@ public sealed class LargeJobTests
         byte[] payload = new byte[size];
         new Random(_orderCount++).NextBytes(payload);
         return _mail.Order(delay) with { Payload = payload };
+    }
+
+    private EventOrder KeyedOrder(int size) => Order(size, delay: 60) with { Key = ByteString.FromText("key") };
+
+    private void SendUnanswered(EventOrder order) => _mail.Sender.Agent!.Enter(
+        node => node.Send(order, static (_, _) => Assert.Fail("No member has the payload"), _mail.Now));
+
+    private void RepeatAndDie(List<EventOrder> orders, Machine sender)
+    {
+        List<(bool IsRepeat, string? Error)> answers = [];
+        sender.Agent!.Enter(node => orders.ForEach(order => node.Send(
+            order, (receipt, rejection) => answers.Add((receipt.IsRepeat, rejection?.Text)), _mail.Now)));
+        _mail.Cluster.RunUntil(
+            () => answers.Count < orders.Count ? "not all are answered" : null, seconds: 10, step: 0.001);
+        sender.Agent!.Kill(isPowerLost: true);
+        Assert.All(answers, static answer => Assert.Equal((true, null), answer));
     }
 
     private int RunCountOf(SentJob job) => _mail.Runs.Count(
