@@ -25,8 +25,11 @@ internal sealed class PaxosProposer(
     // A promise, an acceptance and the announcement.
     private const int RoundTripsPerCall = 3;
 
-    // From this round on, the proposer of a change is as patient as any call.
+    // In this round, the proposer of a change is as patient as any call.
     private const ulong PatientRound = 10;
+
+    // Up to this round, it grows more patient still. A ballot takes two syncs, and each may wait for an earlier one.
+    private const ulong SlowestRound = 40;
 
     private static readonly TimeSpan _changeTimeout = TimeSpan.FromSeconds(5);
 
@@ -64,9 +67,12 @@ internal sealed class PaxosProposer(
         Invariant.Holds(!IsChanging, "a node proposes one change at a time");
         VoterSet set = store.Set!;
 
+        // The time limit grows with the patience, so that a ballot still fits in after the wait for a rival.
+        ulong round = Math.Clamp(store.Find(default).Promised.Round, PatientRound, SlowestRound);
+        TimeSpan timeout = (_changeTimeout * round / PatientRound) + TravelTime;
+
         // This vote is dropped with its set, and must not expire before.
-        OnceParameters parameters =
-            new(default, 0, TimeSpan.FromSeconds(OnceCoordinator.KeepSecondsMax), _changeTimeout + TravelTime);
+        OnceParameters parameters = new(default, 0, TimeSpan.FromSeconds(OnceCoordinator.KeepSecondsMax), timeout);
         OnceClient client = new(() => store.Set == set && isWanted(), _ => Node.Later(onCompleted));
         PaxosProposal call = new(new Winner(change.Id, change.Name), parameters, client, now) { Decided = Apply };
         call.MayPropose = (winner, at) =>
@@ -245,7 +251,7 @@ internal sealed class PaxosProposer(
     // A leaving voter waits for a change, so its proposers are brisk. But each round is a ballot that was outbid,
     // perhaps only because a disk is slow.
     private static TimeSpan PatienceWith(Ballot rival, PaxosProposal call) => call.Parameters.Key.IsEmpty
-        ? PaxosProposal.Timeout * Math.Min(rival.Round, PatientRound) / PatientRound
+        ? PaxosProposal.Timeout * Math.Min(rival.Round, SlowestRound) / PatientRound
         : PaxosProposal.Timeout;
 
     /// <returns>The vote with the highest accepted ballot, and the highest promise in the answers.</returns>

@@ -172,15 +172,17 @@ public sealed class VoterLifetimeTests
         Assert.Equal(OnceOutcome.Won, Call(voters[0], "key").Outcome);
     }
 
-    [Fact]
-    public void Proposers_do_not_outbid_each_other_for_ever_if_a_change_needs_a_slow_disk()
+    [Theory]
+    [InlineData(0.4, 30)]
+    [InlineData(1.2, 60)]
+    public void Proposers_do_not_outbid_each_other_for_ever_if_a_change_needs_a_slow_disk(double sync, int seconds)
     {
         Machine[] servers = Form(7);
         Machine[] voters = VotersAmong(servers);
-        Array.ForEach(voters[2..4], static one => (one.Votes.WriteSecondsMin, one.Votes.WriteSecondsMax) = (0.4, 0.4));
+        Array.ForEach(voters[2..4], one => (one.Votes.WriteSecondsMin, one.Votes.WriteSecondsMax) = (sync, sync));
 
         voters[4].Leave();
-        _cluster.Run(30);
+        _cluster.Run(seconds);
 
         Assert.Equal(5, voters[0].Set!.Voters.Length);
         Assert.DoesNotContain(voters[4], VotersAmong(servers));
