@@ -323,6 +323,9 @@ internal sealed class SwimNode : IGossipNode
 
     public bool IsConnected(StreamId stream) => _streams.IsConnected(stream);
 
+    /// <returns>Null if the stream is not open.</returns>
+    public StreamKind? KindOf(StreamId stream) => _streams.KindOf(stream);
+
     public void StreamReceived(StreamId stream, ReadOnlySpan<byte> bytes, Instant now)
     {
         _node.Now = now;

@@ -15,11 +15,12 @@ internal sealed class SimStream
     private const int PieceSizeMin = 64;
     private const int PieceSizeMax = 4096;
 
-    // Only a state exchange has a longer response than this. The ack of a ping is shorter, also encrypted.
+    // A state is longer than this. A refusal and the ack of a ping are shorter, also encrypted.
     private const int StateSizeMin = 100;
 
     private readonly SimWorld _world;
     private readonly SimHost _dialler;
+    private readonly bool _carriesStates;
     private readonly StreamId _diallerId;
     private SimHost? _acceptor;
     private StreamId _acceptorId;
@@ -37,6 +38,7 @@ internal sealed class SimStream
         _world = world;
         _dialler = dialler;
         _diallerId = id;
+        _carriesStates = dialler.Serf.Swim.KindOf(id) is StreamKind.PushPull or StreamKind.Comparison;
     }
 
     public static SimStream Dial(SimWorld world, SimHost dialler, StreamId id, NodeAddress target)
@@ -120,13 +122,17 @@ internal sealed class SimStream
         }
         else if (_acceptor is SimHost acceptor)
         {
-            bool isExchange = _responseSize >= StateSizeMin && _receivedSize == _responseSize;
+            bool isAnswered = _responseSize >= StateSizeMin && _receivedSize == _responseSize;
             ToAcceptor(() =>
             {
                 acceptor.End(_acceptorId);
-                if (isExchange)
+                if (isAnswered && _carriesStates)
                 {
                     _world.Events.Meet(_dialler, acceptor);
+                }
+
+                if (isAnswered)
+                {
                     _world.Chaos.NoteMeeting(_dialler, acceptor);
                 }
             });

@@ -110,6 +110,8 @@ internal sealed class StreamTable(SwimContext node) : SwimPart(node)
 
     public bool IsConnected(StreamId id) => _all.TryGetValue(id.Value, out SwimStream? stream) && stream.IsConnected;
 
+    public StreamKind? KindOf(StreamId id) => _all.GetValueOrDefault(id.Value)?.Kind;
+
     public void Received(StreamId id, ReadOnlySpan<byte> bytes, Instant now)
     {
         while (!bytes.IsEmpty && _all.TryGetValue(id.Value, out SwimStream? stream))
