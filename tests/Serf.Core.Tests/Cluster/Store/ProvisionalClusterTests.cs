@@ -64,6 +64,28 @@ public sealed class ProvisionalClusterTests
     }
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Events_that_are_sent_all_through_the_merge_stay_in_order(bool isDialed)
+    {
+        SerfHost old = StartOld();
+        (SerfHost a, SerfHost b) = StartPair(_joiner);
+        Send(a, "a", 30);
+
+        (isDialed ? old : b).Join([isDialed ? b : old], ignoreOld: true);
+        for (int number = 30; number < 230; number++)
+        {
+            a.BeginEvent("a", $"{number}");
+            _world.Run(0.0005);
+        }
+
+        _world.Run(60);
+
+        string[] all = [.. Enumerable.Range(0, 230).Select(static number => $"a {number}")];
+        Assert.All(_machines.Keys, name => Assert.Equal(all, Of(name, "a")));
+    }
+
+    [Theory]
     [InlineData(-1)]
     [InlineData(1)]
     public void Their_events_reach_the_older_cluster_although_the_first_has_a_wrong_clock(int hours)

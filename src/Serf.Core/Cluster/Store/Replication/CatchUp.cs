@@ -344,6 +344,19 @@ internal sealed class CatchUp(
     private ulong WantedFrom(StoreDigest peer, ulong since) =>
         StoreLineages.OwnSince(writer.Lineages, peer.Lineages) ?? since;
 
+    /// <inheritdoc cref="ReorderBuffer.FetchedFrom"/>
+    private ulong AwaitedFrom(StoreDigest peer, ulong since, Instant now)
+    {
+        // The members of a provisional cluster are about to send copies of their earlier events.
+        if (peer.Lineages.Count > 0
+            && StoreLineages.IsYounger(peer.Lineages, writer.Lineages, Node.Observer.Clocks.Times(now)))
+        {
+            return FloorWith(peer);
+        }
+
+        return Math.Max(WantedFrom(peer, since), FloorWith(peer));
+    }
+
     private ulong MissingFrom(StoreDigest peer, ulong since) => Math.Max(
         Math.Max(eventState.MissedFrom ?? (writer.TimeMax + 1), WantedFrom(peer, since)),
         Node.HasDefaultStore ? eventState.TimeMin : 0);
@@ -361,7 +374,7 @@ internal sealed class CatchUp(
             RecordLoss(MissingFrom(peer, since), from);
         }
 
-        reorderBuffer.FetchedFrom = Math.Max(WantedFrom(peer, since), FloorWith(peer));
+        reorderBuffer.FetchedFrom = AwaitedFrom(peer, since, now);
         StoreTransfer transfer = new(peer) { TakenFrom = from };
         FindDifferences(transfer, writer.HasDamage ? Math.Max(peer.Floor, writer.Floor) : from, now);
         if (transfer.Ranges.Count == 0 || writer.IsRejected)
