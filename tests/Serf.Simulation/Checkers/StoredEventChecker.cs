@@ -231,7 +231,7 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
 
         ulong since = meetings.Since(node, sent.Sender);
         return Of(sent.Sender).Arrivals.Exists(own => own.Number == number && own.Time < since)
-            && Of(node).OfSender(sent.Sender).Max > number;
+            && Of(node).Numbers.Any(later => later > number && _sent.GetValueOrDefault(later).Sender == sent.Sender);
     }
 
     private bool Offers(object holder, object node, StoredArrival arrival) =>
