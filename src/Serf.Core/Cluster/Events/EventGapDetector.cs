@@ -264,7 +264,7 @@ internal sealed class EventGapDetector(
         eventState.Missed.Add(from, floor);
         for (ulong time = floor; time < end; time++)
         {
-            if (!eventState.Buffer.Holds(time))
+            if (!eventState.Buffer.Holds(time) && !eventState.Missed.Contains(time))
             {
                 missed++;
                 eventState.Missed.Add(time, time + 1);

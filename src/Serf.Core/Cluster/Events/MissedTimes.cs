@@ -13,6 +13,18 @@ internal sealed class MissedTimes
     /// <summary>The times whose events have arrived after all.</summary>
     public ulong RecoveredCount { get; private set; }
 
+    /// <summary>The times that <see cref="Store.Replication.GapRecovery"/> has counted as lost.</summary>
+    public ulong UnfoundCount { get; private set; }
+
+    public bool Contains(ulong time) => _times.Contains(time);
+
+    /// <inheritdoc cref="Add"/>
+    public void AddUnfound(ulong from, ulong end)
+    {
+        UnfoundCount += end - from;
+        Add(from, end);
+    }
+
     /// <param name="end">Exclusive.</param>
     public void Add(ulong from, ulong end)
     {

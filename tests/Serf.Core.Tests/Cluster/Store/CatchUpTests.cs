@@ -220,6 +220,43 @@ public class CatchUpTests
         Assert.Equal((2UL, 2UL), (node.Serf.LostEventCount, node.Serf.RecoveredEventCount));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Each_node_that_returns_counts_once_the_events_that_no_member_has(int count)
+    {
+        ClusterWorld world = new(57);
+        SerfOptions options = _options with { ReplaysOnJoin = false };
+        MemoryDirectory[] folders = [.. Enumerable.Range(0, count).Select(static _ => new MemoryDirectory())];
+        SerfHost holder = world.Add("holder", options, _swim, store: new MemoryDirectory());
+        List<SerfHost> nodes = [.. folders.Select((one, index) => world.Add($"n{index}", options, _swim, store: one))];
+        nodes.ForEach(node => node.Join([holder]));
+        world.Run(6);
+        holder.BeginEvent("first", "");
+        world.Run(3);
+        nodes.ForEach(node => world.Kill(node));
+        holder.BeginEvent("missed", "1");
+        holder.BeginEvent("missed", "2");
+        holder.BeginEvent("missed", "3");
+        world.Run(30);
+        SerfHost newer = world.Add("newer", options, _swim, store: new MemoryDirectory());
+        newer.Join([holder], ignoreOld: true);
+        world.Run(6);
+        holder.BeginEvent("later", "");
+        world.Run(3);
+        world.Kill(holder);
+        world.Run(60);
+
+        nodes = [.. nodes.Select((old, at) => world.Add($"n{at}", options, _swim, old.Address, store: folders[at]))];
+        nodes.ForEach(node => node.Join([newer]));
+        world.Run(120);
+
+        Assert.All(nodes, static node => Assert.Equal(0, node.CountOf("user missed")));
+        Assert.All(nodes, static node => Assert.Equal(1, node.CountOf("user later")));
+        Assert.All(nodes, static node => Assert.Equal(3UL, node.Serf.LostEventCount));
+        Assert.Equal(0UL, newer.Serf.LostEventCount);
+    }
+
     [Fact]
     public void A_peer_that_shares_only_the_end_of_a_block_does_not_keep_a_node_from_fetching_the_rest()
     {
