@@ -7,9 +7,10 @@ namespace Serf.Cluster.Store;
 /// that member (<c>docs/protocol/events.md#provisional-clusters</c>). They would run after that event.
 /// </summary>
 /// <param name="time">The node accepts no event before this Lamport time.</param>
+/// <param name="wallTime">When the node joined, in milliseconds since 1970.</param>
 /// <param name="members">The members when the node joined, as in <see cref="EventOrigin.Sender"/>. The Lamport
 /// times of other senders do not show whether an event came before that.</param>
-internal sealed class ArrivalCutoff(ulong time, HashSet<uint> members)
+internal sealed class ArrivalCutoff(ulong time, long wallTime, HashSet<uint> members)
 {
     // By member: when it has sent its first event that the node has.
     private readonly Dictionary<uint, long> _firstSentAt = [];
@@ -26,6 +27,12 @@ internal sealed class ArrivalCutoff(ulong time, HashSet<uint> members)
     public bool Excludes(in EventOrigin copy)
     {
         if (copy.FirstTime >= time)
+        {
+            return false;
+        }
+
+        // A member that is cut off goes on using low Lamport times.
+        if (copy.SentAt >= wallTime)
         {
             return false;
         }

@@ -161,6 +161,28 @@ public sealed class ProvisionalClusterTests
     }
 
     [Fact]
+    public void A_node_skips_no_copy_of_an_event_that_a_member_sent_after_its_join()
+    {
+        SerfHost old = StartOld();
+        (SerfHost a, SerfHost b) = StartPair(_joiner);
+        _world.Net.PacketPasses = _world.Net.StreamPasses = (from, to) => from != a && to != a;
+        Enumerable.Range(0, 5).ToList().ForEach(number => b.BeginEvent("b", $"{number}"));
+        _world.Run(0.2);
+        Start("late", _joiner).Join([b], ignoreOld: true);
+        _world.Run(0.2);
+        a.BeginEvent("a", "0");
+        _world.Run(0.2);
+        _world.Net.PacketPasses = _world.Net.StreamPasses = (_, _) => true;
+        _world.Run(40);
+        Send(a, "a", 1, first: 1);
+
+        Join(b, old);
+        _world.Run(60);
+
+        Assert.Equal(["a 0", "a 1"], Of("late", "a").Order());
+    }
+
+    [Fact]
     public void The_copies_of_a_new_machine_with_the_name_of_a_member_are_delivered()
     {
         SerfHost old = StartOld();

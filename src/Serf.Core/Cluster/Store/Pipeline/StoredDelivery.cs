@@ -118,7 +118,8 @@ internal sealed class StoredDelivery
         {
             HashSet<uint> present = [.. _members.FindOthers(static member => member.Status == MemberStatus.Alive)
                 .ConvertAll(static member => EventOrigin.HashOf(member.Name.Span))];
-            Writer.Arrive(Math.Max(_eventState.TimeMin, 1), new ArrivalCutoff(_eventState.TimeMin, present));
+            ArrivalCutoff cutoff = new(_eventState.TimeMin, _node.WallTime, present);
+            Writer.Arrive(Math.Max(_eventState.TimeMin, 1), cutoff);
         }
 
         // A default store does not hold events until it has caught up, so their times may be too old for other members.
