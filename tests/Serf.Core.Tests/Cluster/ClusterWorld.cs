@@ -368,13 +368,14 @@ internal sealed class SerfHost : WorldHost, ISerfEffects, IStoreRunner
         Hear(message);
     }
 
-    public void HearEvent(string name, ulong time, byte[]? payload = null)
+    public void HearEvent(string name, ulong time, byte[]? payload = null, byte[]? origin = null)
     {
         UserEventMessage serfEvent = new()
         {
             LamportTime = time,
             Name = Encoding.UTF8.GetBytes(name),
             Payload = payload,
+            Origin = origin,
         };
         byte[] message = new byte[WireCodec.SizeOf(serfEvent)];
         WireCodec.Write(serfEvent, message);

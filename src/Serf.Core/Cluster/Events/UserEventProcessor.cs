@@ -335,7 +335,13 @@ internal sealed class UserEventProcessor(
             return false;
         }
 
+        // No honest copy precedes its original. A time ahead of the clock would push events out of the buffer.
         EventOrigin origin = EventOrigin.Read(message.Origin);
+        if (origin.FirstTime >= message.LamportTime)
+        {
+            origin = origin with { FirstTime = 0 };
+        }
+
         EventVerdict verdict = eventState.Buffer.Offer(
             message.LamportTime, message.Name, message.Payload, eventState.Clock.Time, out EventEntry kept,
             isCopy: origin.FirstTime > 0);

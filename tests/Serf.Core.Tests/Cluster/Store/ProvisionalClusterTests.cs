@@ -202,6 +202,20 @@ public sealed class ProvisionalClusterTests
     }
 
     [Fact]
+    public void A_copy_that_names_a_future_original_does_not_make_a_node_forget_its_events()
+    {
+        SerfHost plain = _world.Add("plain", _founder with { EventBufferCount = 512 }, SwimOptions.Lan);
+        Join(plain, Start("a", _founder));
+        plain.HearEvent("known", 2);
+
+        plain.HearEvent("damaged", 3, origin: new EventOrigin(7, 1, 0, 0) { FirstTime = 5000 }.ToBytes());
+        plain.HearEvent("known", 2);
+        _world.Run(1);
+
+        Assert.Equal(1, plain.CountOf("user known"));
+    }
+
+    [Fact]
     public void An_equal_event_in_the_past_of_the_older_cluster_is_another_event()
     {
         SerfHost old = StartOld();
