@@ -200,13 +200,12 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
             Dictionary<object, ulong> since = running.ToDictionary(one => one.Node, one => meetings.Since(node, one.Node));
             foreach (int number in copies.Keys.Where(number => !Of(node).Numbers.Contains(number)).Order())
             {
-                if (IsBeforeJoin(node, number))
+                List<(object Holder, ulong Time)> shared = copies[number].FindAll(copy => copy.Time >= since[copy.Holder]);
+                if (shared.Count > 0 && IsBeforeJoin(node, number))
                 {
-                    used.Use(NodeExcuses.MissingBeforeMeeting);
-                    continue;
+                    shared.Clear();
                 }
 
-                List<(object Holder, ulong Time)> shared = copies[number].FindAll(copy => copy.Time >= since[copy.Holder]);
                 if (shared.Find(copy => copy.Time >= Math.Max(FloorOf(copy.Holder), FloorOf(node)))
                     is ({ } holder, ulong time))
                 {
