@@ -345,11 +345,10 @@ internal sealed class CatchUp(
         StoreLineages.OwnSince(writer.Lineages, peer.Lineages) ?? since;
 
     /// <inheritdoc cref="ReorderBuffer.FetchedFrom"/>
-    private ulong AwaitedFrom(StoreDigest peer, ulong since, Instant now)
+    private ulong AwaitedFrom(StoreDigest peer, ulong since)
     {
-        // The members of a provisional cluster are about to send copies of their earlier events.
-        if (peer.Lineages.Count > 0
-            && StoreLineages.IsYounger(peer.Lineages, writer.Lineages, Node.Observer.Clocks.Times(now)))
+        // The peer's cluster does not know of this one yet. Its members may then send copies of their earlier events.
+        if (peer.Lineages.Count > 0 && writer.Lineages.Exists(own => !peer.Lineages.Exists(one => one.Id == own.Id)))
         {
             return FloorWith(peer);
         }
@@ -374,7 +373,7 @@ internal sealed class CatchUp(
             RecordLoss(MissingFrom(peer, since), from);
         }
 
-        reorderBuffer.FetchedFrom = AwaitedFrom(peer, since, now);
+        reorderBuffer.FetchedFrom = AwaitedFrom(peer, since);
         StoreTransfer transfer = new(peer) { TakenFrom = from };
         FindDifferences(transfer, writer.HasDamage ? Math.Max(peer.Floor, writer.Floor) : from, now);
         if (transfer.Ranges.Count == 0 || writer.IsRejected)
