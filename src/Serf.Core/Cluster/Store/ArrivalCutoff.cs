@@ -12,15 +12,17 @@ namespace Serf.Cluster.Store;
 /// times of other senders do not show whether an event came before that.</param>
 internal sealed class ArrivalCutoff(ulong time, long wallTime, HashSet<uint> members)
 {
-    // By member: when it has sent its first event that the node has.
-    private readonly Dictionary<uint, long> _firstSentAt = [];
+    // By member: a time of its own clock that is no later than the join.
+    private readonly Dictionary<uint, long> _joinedAt = [];
 
     /// <summary>The node has stored an event.</summary>
-    public void Record(in EventOrigin origin)
+    /// <param name="now">Milliseconds since 1970.</param>
+    public void Record(in EventOrigin origin, long now)
     {
         if (origin.FirstTime == 0 && origin.PreviousTime < time && members.Contains(origin.Sender))
         {
-            _firstSentAt.TryAdd(origin.Sender, origin.SentAt);
+            // Either clock may be wrong, so only a duration carries over.
+            _joinedAt.TryAdd(origin.Sender, origin.SentAt - (now - wallTime));
         }
     }
 
@@ -31,13 +33,7 @@ internal sealed class ArrivalCutoff(ulong time, long wallTime, HashSet<uint> mem
             return false;
         }
 
-        // A member that is cut off goes on using low Lamport times.
-        if (copy.SentAt >= wallTime)
-        {
-            return false;
-        }
-
-        // A new machine with the member's name uses the low Lamport times again, but later by its clock.
-        return _firstSentAt.TryGetValue(copy.Sender, out long firstSentAt) && copy.SentAt <= firstSentAt;
+        // A member that is cut off goes on using low Lamport times, and so does a new machine with its name.
+        return _joinedAt.TryGetValue(copy.Sender, out long joinedAt) && copy.SentAt < joinedAt;
     }
 }

@@ -410,7 +410,7 @@ internal sealed partial class EventStore
 
         _written.Enqueue(new WrittenEvent(start, _output.Length, userEvent.Id, acceptedAt));
         ExcludeOriginal(userEvent);
-        Cutoff?.Record(userEvent.Origin);
+        Cutoff?.Record(userEvent.Origin, now);
         return true;
     }
 

@@ -64,12 +64,14 @@ public sealed class ProvisionalClusterTests
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void Events_that_are_sent_all_through_the_merge_stay_in_order(bool isDialed)
+    [InlineData(false, 0)]
+    [InlineData(false, -1)]
+    [InlineData(true, 0)]
+    [InlineData(true, 1)]
+    public void Events_that_are_sent_all_through_the_merge_stay_in_order(bool isDialed, int hours)
     {
         SerfHost old = StartOld();
-        (SerfHost a, SerfHost b) = StartPair(_joiner);
+        (SerfHost a, SerfHost b) = StartPair(_joiner, hours);
         Send(a, "a", 30);
 
         (isDialed ? old : b).Join([isDialed ? b : old], ignoreOld: true);
@@ -91,10 +93,7 @@ public sealed class ProvisionalClusterTests
     public void Their_events_reach_the_older_cluster_although_the_first_has_a_wrong_clock(int hours)
     {
         SerfHost old = StartOld();
-        SerfHost a = Start("a", _joiner);
-        a.Skew = TimeSpan.FromHours(hours);
-        SerfHost b = Start("b", _joiner);
-        Join(b, a);
+        (SerfHost a, SerfHost b) = StartPair(_joiner, hours);
         Send(a, "a", 2);
         Send(b, "b", 2);
 
@@ -142,11 +141,14 @@ public sealed class ProvisionalClusterTests
         Assert.All(_machines.Keys, name => Assert.Equal(["a 0", "a 1"], Of(name, "a")));
     }
 
-    [Fact]
-    public void A_node_that_joined_between_two_events_does_not_run_the_first_after_the_second()
+    [Theory]
+    [InlineData(-1)]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void A_node_that_joined_between_two_events_does_not_run_the_first_after_the_second(int hours)
     {
         SerfHost old = StartOld();
-        (SerfHost a, SerfHost b) = StartPair(_joiner);
+        (SerfHost a, SerfHost b) = StartPair(_joiner, hours);
         Send(a, "a", 2);
         Join(Start("late", _joiner), b);
         Send(a, "a", 1, first: 2);
@@ -368,9 +370,11 @@ public sealed class ProvisionalClusterTests
         return first;
     }
 
-    private (SerfHost First, SerfHost Second) StartPair(SerfOptions first)
+    /// <param name="hours">How far the clock of the first node is ahead.</param>
+    private (SerfHost First, SerfHost Second) StartPair(SerfOptions first, int hours = 0)
     {
         (SerfHost a, SerfHost b) = (Start("a", first), Start("b", _joiner));
+        a.Skew = TimeSpan.FromHours(hours);
         Join(b, a);
         return (a, b);
     }
