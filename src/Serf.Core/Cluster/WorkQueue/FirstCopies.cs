@@ -39,6 +39,7 @@ internal sealed class FirstCopies(
         RecordProgress(now);
         if (_isClosed || _isStalled || !hasOtherHolder(job))
         {
+            End(receipt.Id);
             answer();
             return;
         }
@@ -55,7 +56,7 @@ internal sealed class FirstCopies(
         // A member that has got the payload before this agent's start, or from another node, does not fetch it again.
         if (receipt.IsRepeat && !IsOver(wait, now))
         {
-            survey(receipt.Id, () => End(wait), now);
+            survey(receipt.Id, () => End(receipt.Id), now);
         }
     }
 
@@ -65,7 +66,7 @@ internal sealed class FirstCopies(
         _isClosed = true;
         while (_waits is [{ } first, ..])
         {
-            End(first);
+            End(first.Job);
         }
     }
 
@@ -75,16 +76,18 @@ internal sealed class FirstCopies(
         _isStalled = now >= _progressAt + _stallTime;
         foreach (Wait wait in _waits.FindAll(one => IsOver(one, now)))
         {
-            Node.Later(_ => End(wait));
+            Node.Later(_ => End(wait.Job));
         }
 
         DueAt = _waits.Count == 0 ? Instant.Never : now + _interval;
     }
 
-    private void End(Wait wait)
+    // A repeat must not be answered before the first request, which needs no more than it does.
+    private void End(EventId job)
     {
-        if (_waits.Remove(wait))
+        while (_waits.Find(one => one.Job == job) is { } wait)
         {
+            _waits.Remove(wait);
             wait.Answer();
         }
     }

@@ -253,6 +253,30 @@ public sealed class LargeJobTests
         }
     }
 
+    // The holders have the payload of an equal job, so only the repeat's question finds a copy.
+    [Fact]
+    public void A_repeat_is_not_answered_before_the_first_request()
+    {
+        _mail.Form();
+        EventOrder earlier = KeyedOrder(20_000);
+        _mail.Send(earlier);
+        _mail.Run(5);
+        _mail.Sender.Agent!.Kill(isPowerLost: true);
+        _mail.Cluster.Start(_mail.Sender);
+        _mail.Run(10);
+        EventOrder order = earlier with { Key = ByteString.FromText("other") };
+        List<bool> repeats = [];
+
+        for (int count = 0; count < 2; count++)
+        {
+            _mail.Sender.Agent!.Enter(node => node.Send(order, (receipt, _) => repeats.Add(receipt.IsRepeat), _mail.Now));
+            _mail.Run(0.5);
+        }
+
+        _mail.Run(10);
+        Assert.Equal([false, true], repeats);
+    }
+
     // The steps lead from the write of the payload, through that of the event, to the answer.
     [Theory]
     [InlineData(0)]
