@@ -96,13 +96,6 @@ internal sealed class MemberClocks(NodeContext node, IMemberView members)
         return _readings.Values.Select(reading => reading.Middle - _ownLead);
     }
 
-    /// <summary>This node's wall time, and then those of the members that have told theirs, from the nearest.</summary>
-    public List<long> Times(Instant now)
-    {
-        long own = node.WallTime;
-        return [own, .. Offsets(now).OrderBy(Math.Abs).Select(offset => own + offset)];
-    }
-
     /// <param name="error">If this node's clock is outvoted, the milliseconds that it is ahead; otherwise 0.</param>
     public ClockVerdict Judge(Instant now, out long error)
     {

@@ -105,6 +105,11 @@ internal sealed class EventReplay(
     {
         ulong clusterTime = LamportClock.Believed(view.EventTime);
         StoreDigest? digest = ReadDigest(view, now);
+        if (digest is not null)
+        {
+            stored!.Writer.Ages.Learn(digest);
+        }
+
         if (stored is { Return.IsOpen: true })
         {
             // A list of join addresses may include this node's own, which shows nothing about the cluster.
@@ -154,7 +159,7 @@ internal sealed class EventReplay(
 
         bool leavesOut =
             ignoresOld == true && !isInside && !isNewcomer && stored is not { Writer.HasPast: true };
-        if (leavesOut && IsStillNewTo(digest, now))
+        if (leavesOut && IsStillNewTo(digest))
         {
             RaiseStoredCutoff(clusterTime, now);
         }
@@ -200,8 +205,8 @@ internal sealed class EventReplay(
     /// The node has met only other new nodes so far, so a join to this store may raise its cutoff. They send copies of
     /// the events that it then refuses. The members of any other cluster would not, and it may lack some of theirs.
     /// </summary>
-    private bool IsStillNewTo(StoreDigest? digest, Instant now) => digest is not null && eventState.MissedFrom is null
-        && StoreLineages.IsYounger(stored!.Writer.Lineages, digest.Lineages, node.Observer.Clocks.Times(now));
+    private bool IsStillNewTo(StoreDigest? digest) => digest is not null && eventState.MissedFrom is null
+        && StoreLineages.IsYounger(stored!.Writer.Lineages, digest.Lineages, stored.Writer.Ages);
 
     private void RaiseStoredCutoff(ulong time, Instant now)
     {

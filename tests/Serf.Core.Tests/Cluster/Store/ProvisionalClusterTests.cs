@@ -105,6 +105,40 @@ public sealed class ProvisionalClusterTests
         Assert.Empty(Of("a", "past").Concat(Of("b", "past")));
     }
 
+    [Theory]
+    [InlineData(-1)]
+    [InlineData(1)]
+    public void Their_events_reach_the_older_cluster_after_the_first_has_died_with_its_wrong_clock(int hours)
+    {
+        SerfHost old = StartOld();
+        (SerfHost a, SerfHost b) = StartPair(_joiner, hours);
+        _world.Kill(a);
+        _world.Run(60);
+        SerfHost late = Start("late", _joiner);
+        Join(late, b);
+        Send(b, "b", 1);
+        Send(late, "late", 1);
+
+        Join(b, old);
+        _world.Run(60);
+
+        Assert.Equal(["b 0", "late 0"], Of("old1", "b").Concat(Of("old1", "late")));
+    }
+
+    [Fact]
+    public void A_cluster_that_began_by_a_wrong_clock_is_provisional_no_longer_than_any_other()
+    {
+        SerfHost old = StartOld();
+        (_, SerfHost b) = StartPair(_joiner, hours: 1);
+        Send(b, "b", 1);
+        _world.Run(660);
+
+        Join(b, old);
+        _world.Run(60);
+
+        Assert.Empty(Of("old1", "b"));
+    }
+
     [Fact]
     public void A_sender_that_was_down_sends_its_copies_later_and_only_once()
     {

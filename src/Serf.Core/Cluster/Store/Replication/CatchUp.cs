@@ -156,7 +156,15 @@ internal sealed class CatchUp(
         StoreDigest digest = new() { Node = Node.Name, Floor = writer.Floor, KeptSum = Node.Observer.KeptSum };
         digest.IsTentative = isTentative;
         digest.SawNoStore = peer is { IsTentative: true } && WasWithoutStore(members.Find(peer.Node.Span));
-        digest.Lineages.AddRange(writer.Lineages);
+        foreach (StoreLineage lineage in writer.Lineages)
+        {
+            digest.Lineages.Add(lineage);
+            if (writer.Ages.AgeOf(lineage.Id) is { } age)
+            {
+                digest.Ages[lineage.Id] = age;
+            }
+        }
+
         int count = writer.Sums.IndexFrom(BlockChecksums.BlockOf(unsent.HiddenFrom));
         for (int index = 0; index < count; index++)
         {

@@ -18,6 +18,7 @@ internal sealed class StoreDigest
     private const byte Version = 1;
     private const byte TentativeFlag = 1;
     private const byte SawNoStoreFlag = 2;
+    private const byte AgesFlag = 4;
 
     public required ByteString Node { get; init; }
 
@@ -34,6 +35,9 @@ internal sealed class StoreDigest
 
     /// <summary>The node that gets this answer was last seen without an event store.</summary>
     public bool SawNoStore { get; set; }
+
+    /// <summary>By identifier, the seconds since each provisional lineage has begun.</summary>
+    public Dictionary<ulong, uint> Ages { get; } = [];
 
     /// <summary>The sums of all blocks that have events, in their order.</summary>
     public List<(ulong Block, ulong Sum)> Sums { get; } = [];
@@ -88,7 +92,8 @@ internal sealed class StoreDigest
             before = block;
         }
 
-        byte flags = (byte)((IsTentative ? TentativeFlag : 0) | (SawNoStore ? SawNoStoreFlag : 0));
+        byte flags = (byte)((IsTentative ? TentativeFlag : 0) | (SawNoStore ? SawNoStoreFlag : 0)
+            | (Ages.Count > 0 ? AgesFlag : 0));
         if (KeptSum != 0 || flags != 0)
         {
             Varint.WriteFixed(KeptSum, sizeof(ulong), output);
@@ -97,6 +102,14 @@ internal sealed class StoreDigest
         if (flags != 0)
         {
             output.WriteByte(flags);
+        }
+
+        if (Ages.Count > 0)
+        {
+            foreach (StoreLineage lineage in Lineages)
+            {
+                Varint.Write(Ages.TryGetValue(lineage.Id, out uint age) ? age + 1 : 0, output);
+            }
         }
     }
 
@@ -136,6 +149,22 @@ internal sealed class StoreDigest
         ulong flags = parts.Rest.IsEmpty ? 0 : parts.Fixed(sizeof(byte));
         digest.IsTentative = (flags & TentativeFlag) != 0;
         digest.SawNoStore = (flags & SawNoStoreFlag) != 0;
+        if ((flags & AgesFlag) != 0)
+        {
+            digest.ReadAges(ref parts);
+        }
+
         return parts.IsDamaged ? null : digest;
+    }
+
+    private void ReadAges(ref VarintReader parts)
+    {
+        foreach (StoreLineage lineage in Lineages)
+        {
+            if (parts.Number(uint.MaxValue) is > 0 and ulong number)
+            {
+                Ages[lineage.Id] = (uint)number - 1;
+            }
+        }
     }
 }

@@ -12,8 +12,8 @@ namespace Serf.Cluster.Store.Replication;
 /// <param name="Since">The Lamport time from which the store has the events of this lineage.</param>
 internal readonly record struct StoreLineage(ulong Id, ulong Since)
 {
-    // New nodes that have only met each other pass their events on if they find their cluster within this time.
-    private const int ProvisionalSeconds = 600;
+    /// <summary>New nodes pass their events on if they find their cluster within this time.</summary>
+    internal const int ProvisionalSeconds = 600;
 
     /// <summary>
     /// The identifier for a cluster of new nodes that may yet find the cluster that they were told to join. Its
@@ -24,7 +24,10 @@ internal readonly record struct StoreLineage(ulong Id, ulong Since)
         ((ulong)(wallTime / 1000) << 32) | (uint)random;
 
     /// <param name="wallTime">Milliseconds since 1970.</param>
-    internal bool IsProvisionalAt(long wallTime) => Math.Abs((wallTime / 1000) - (long)(Id >> 32)) < ProvisionalSeconds;
+    internal bool IsProvisionalAt(long wallTime) => Math.Abs((wallTime / 1000) - SecondsIn(Id)) < ProvisionalSeconds;
+
+    /// <returns>The time in a <see cref="ProvisionalId"/>.</returns>
+    internal static long SecondsIn(ulong id) => (long)(id >> 32);
 
     /// <returns>The earliest time of the lineages; the highest number if there is none.</returns>
     internal static ulong FirstOf(IReadOnlyList<StoreLineage> lineages)

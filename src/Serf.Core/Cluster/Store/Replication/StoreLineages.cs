@@ -44,18 +44,17 @@ internal static class StoreLineages
         return joined.Count > own.Count ? joined : null;
     }
 
-    /// <param name="clocks">See <see cref="Members.MemberClocks.Times"/>.</param>
     /// <returns>
     /// The Lamport time from which the store is in the oldest of its clusters, if it was only in provisional ones
     /// before; otherwise 0.
     /// </returns>
-    public static ulong ProvisionalUntil(IReadOnlyList<StoreLineage> own, List<long> clocks)
+    public static ulong ProvisionalUntil(IReadOnlyList<StoreLineage> own, LineageAges ages)
     {
         ulong oldest = ulong.MaxValue;
         ulong until = 0;
         foreach (StoreLineage lineage in own)
         {
-            ulong rank = RankOf(lineage, clocks);
+            ulong rank = ages.RankOf(lineage);
             if (rank < oldest)
             {
                 oldest = rank;
@@ -71,33 +70,16 @@ internal static class StoreLineages
     }
 
     /// <summary>A store has no lineages, or only provisional ones, and a peer's cluster is older.</summary>
-    /// <param name="clocks">See <see cref="Members.MemberClocks.Times"/>.</param>
     public static bool IsYounger(
-        IReadOnlyList<StoreLineage> own, IReadOnlyList<StoreLineage> other, List<long> clocks) =>
-        RankOf(own, clocks) > RankOf(other, clocks);
+        IReadOnlyList<StoreLineage> own, IReadOnlyList<StoreLineage> other, LineageAges ages) =>
+        RankOf(own, ages) > RankOf(other, ages);
 
-    // An older cluster has a lower rank. Those that are not provisional all have the lowest.
-    private static ulong RankOf(StoreLineage lineage, List<long> clocks)
-    {
-        // The member that has begun the lineage may have another clock than this node.
-        foreach (long clock in clocks)
-        {
-            if (lineage.IsProvisionalAt(clock))
-            {
-                long ownLeadSeconds = (clocks[0] - clock) / 1000;
-                return unchecked(lineage.Id + (ulong)(ownLeadSeconds << 32));
-            }
-        }
-
-        return 0;
-    }
-
-    private static ulong RankOf(IReadOnlyList<StoreLineage> lineages, List<long> clocks)
+    private static ulong RankOf(IReadOnlyList<StoreLineage> lineages, LineageAges ages)
     {
         ulong rank = ulong.MaxValue;
         foreach (StoreLineage lineage in lineages)
         {
-            rank = Math.Min(rank, RankOf(lineage, clocks));
+            rank = Math.Min(rank, ages.RankOf(lineage));
         }
 
         return rank;

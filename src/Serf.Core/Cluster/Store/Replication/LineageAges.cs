@@ -1,0 +1,54 @@
+using System;
+using System.Collections.Generic;
+
+namespace Serf.Cluster.Store.Replication;
+
+/// <summary>
+/// Which lineages are provisional, and which is older (<c>docs/protocol/events.md#provisional-clusters</c>). The time
+/// in an identifier is that of the node that has begun the lineage. If its clock is wrong, digests tell the age.
+/// </summary>
+internal sealed class LineageAges(NodeContext node)
+{
+    // By identifier: when a lineage with such a time has begun, in seconds by this node's clock.
+    private readonly Dictionary<ulong, long> _begunAt = [];
+
+    /// <summary>Changes when a digest has shown a lineage to be provisional.</summary>
+    public int Version { get; private set; }
+
+    private long Seconds => node.WallTime / 1000;
+
+    public void Learn(StoreDigest peer)
+    {
+        foreach ((ulong id, uint age) in peer.Ages)
+        {
+            if (AgeOf(id) is not null)
+            {
+                continue;
+            }
+
+            // No store has more lineages, and peers repeat those that matter.
+            if (_begunAt.Count >= 2 * StoreDigest.LineageCountMax)
+            {
+                _begunAt.Clear();
+            }
+
+            if (_begunAt.TryAdd(id, Seconds - age))
+            {
+                Version++;
+            }
+        }
+    }
+
+    /// <returns>Seconds since the lineage has begun; null unless it is provisional.</returns>
+    public uint? AgeOf(ulong id) => BegunAt(id) is { } time ? (uint)Math.Max(Seconds - time, 0) : null;
+
+    /// <returns>A lower number for an older cluster. Those that are not provisional all have 0.</returns>
+    public ulong RankOf(StoreLineage lineage) =>
+        BegunAt(lineage.Id) is { } time ? StoreLineage.ProvisionalId(time * 1000, lineage.Id) : 0;
+
+    private long? BegunAt(ulong id)
+    {
+        long time = _begunAt.GetValueOrDefault(id, StoreLineage.SecondsIn(id));
+        return Math.Abs(Seconds - time) < StoreLineage.ProvisionalSeconds ? time : null;
+    }
+}
