@@ -154,6 +154,9 @@ internal sealed record EventReport(
     /// <summary>The name of the event; empty if the node does not know it. Other nodes do not receive it.</summary>
     public ByteString Name { get; init; }
 
+    /// <summary>This node has the event with the flag for coalescing. Other nodes do not receive this field.</summary>
+    public bool IsCoalesced { get; init; }
+
     /// <summary>Null unless the event is a command. Other nodes do not receive this field.</summary>
     public RemoteCommand? Command { get; init; }
 

@@ -106,6 +106,7 @@ internal sealed partial class HandlerResultStore
         Publish(entry, DescribeHandlers(entry, handling)) with
         {
             HasFiles = entry.Event.Files is not null,
+            IsCoalesced = entry.Event.Coalesce,
             Nearest = RunResults.NameOf(handling.Nearest ?? ""),
         };
 

@@ -73,6 +73,9 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     /// <summary>The member list has not been compared, because the job table knows who is to be asked.</summary>
     public bool OwesComparison { get; set; }
 
+    /// <inheritdoc cref="EventReport.IsCoalesced"/>
+    public bool IsCoalesced { get; set; }
+
     /// <inheritdoc cref="EventReport.Command"/>
     public RemoteCommand? Command { get; set; }
 

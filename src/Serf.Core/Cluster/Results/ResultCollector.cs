@@ -455,6 +455,7 @@ internal sealed class ResultCollector(
             pending.Target = report.Target;
             pending.IsOfRollout = report.IsOfRollout;
             pending.Command = report.Command;
+            pending.IsCoalesced = report.IsCoalesced;
             pending.StartsUntil = report.StartsUntil;
 
             // Nodes that have forgotten an old job would use up the whole wait.

@@ -306,6 +306,22 @@ public sealed class ResultCollectorTests
         world.Add(old.Serf.Name.ToString(), _ours, address: old.Address).Join([world.Hosts[0]]);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_asker_knows_best_whether_the_order_of_an_event_matters(bool isCoalesced)
+    {
+        ClusterWorld world = ClusterWorld.Joined(2, seed: 1, _ours);
+        world.Hosts[0].Runs = new Book { IsCoalesced = isCoalesced };
+        world.Hosts[1].Runs = new Book { InAnyOrderWith = new EventId(1, 1) };
+
+        Sink sink = Watch(world, world.Hosts[0]);
+        world.Run(10);
+
+        Assert.True(sink.HasEnded);
+        Assert.Equal(isCoalesced, sink.IsOutOfOrder);
+    }
+
     private static string Ask(ClusterWorld world, SerfHost asker)
     {
         Sink sink = Watch(world, asker);
@@ -330,6 +346,10 @@ public sealed class ResultCollectorTests
 
         public RemoteCommand? Command { get; init; }
 
+        public bool IsCoalesced { get; init; }
+
+        public EventId? InAnyOrderWith { get; init; }
+
         public ulong Retry { get; private set; }
 
         public int AskedCount { get; private set; }
@@ -340,7 +360,14 @@ public sealed class ResultCollectorTests
         {
             AskedCount++;
             Retry = 0;
-            found(new EventReport(State, []) { Target = Target, Command = Command });
+            found(new EventReport(State, [])
+            {
+                Target = Target,
+                Command = Command,
+                IsCoalesced = IsCoalesced,
+                OutOfOrderWith = InAnyOrderWith,
+                AllowsAnyOrder = InAnyOrderWith is not null,
+            });
         }
 
         public void Probe(EventId probe, Action<EventReport> found) => Report(probe, found);
@@ -360,9 +387,12 @@ public sealed class ResultCollectorTests
 
         public bool HasEnded { get; private set; }
 
+        public bool IsOutOfOrder { get; private set; }
+
         public void Reported(ByteString node, EventReport report)
         {
             _states[node.ToString()] = report.State;
+            IsOutOfOrder |= report.IsOutOfOrder;
         }
 
         public void Ended() => HasEnded = true;
