@@ -14,6 +14,15 @@ internal sealed partial class EventStore
     /// <summary>Null unless the node has joined its first cluster since this start.</summary>
     internal ArrivalCutoff? Cutoff { get; set; }
 
+    /// <inheritdoc cref="StoreHeader.BegunAt"/>
+    internal IReadOnlyDictionary<ulong, long> BegunAt => _head.BegunAt;
+
+    internal void SetBegunAt(Dictionary<ulong, long> times)
+    {
+        _head.BegunAt = times;
+        _ = WriteHead();
+    }
+
     /// <summary>Finds this node's events before a Lamport time that have no copy from that time on.</summary>
     /// <param name="sender">The node, as in <see cref="EventOrigin.Sender"/>.</param>
     /// <param name="countMax">Only the last so many events are considered.</param>

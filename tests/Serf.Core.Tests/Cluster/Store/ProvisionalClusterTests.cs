@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text;
 using Serf.Cluster;
+using Serf.Cluster.Store.Format;
 using Serf.Primitives;
 using Serf.Simulation.Stores;
 using Serf.Swim;
@@ -123,6 +124,38 @@ public sealed class ProvisionalClusterTests
         _world.Run(60);
 
         Assert.Equal(["b 0", "late 0"], Of("old1", "b").Concat(Of("old1", "late")));
+    }
+
+    [Fact]
+    public void A_node_remembers_across_a_restart_that_a_cluster_with_a_wrong_clock_is_provisional()
+    {
+        SerfHost old = StartOld();
+        (SerfHost a, SerfHost b) = StartPair(_joiner, hours: 1);
+        Send(b, "b", 2);
+        _world.Kill(a);
+        _world.Kill(b);
+
+        Join(Start("b", _joiner), old);
+        _world.Run(60);
+
+        Assert.Equal(["b 0", "b 1"], Of("old1", "b"));
+    }
+
+    [Fact]
+    public void A_head_of_revision_10_tells_when_a_lineage_has_begun()
+    {
+        StoreHeader? head = StoreHeader.Parse("""
+            serf event store 1
+            node 62
+            floor 0
+            start 0
+            finished 0
+            history 6b49e0100000002a 1
+            begun 6b49e0100000002a 1800000000
+            check 73d7fd79
+            """u8);
+
+        Assert.Equal(1_800_000_000, head!.BegunAt[Assert.Single(head.Lineages).Id]);
     }
 
     [Fact]

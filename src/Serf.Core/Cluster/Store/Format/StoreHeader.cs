@@ -60,6 +60,12 @@ internal sealed class StoreHeader
 
     public List<StoreLineage> Lineages { get; } = [];
 
+    /// <summary>
+    /// By identifier: when a provisional lineage has begun, in seconds since 1970 by this node's clock. Only for those
+    /// whose identifier has the time of another clock.
+    /// </summary>
+    public Dictionary<ulong, long> BegunAt { get; set; } = [];
+
     /// <inheritdoc cref="StoreOptions.Machine"/>
     public ulong Machine { get; set; }
 
@@ -225,6 +231,11 @@ internal sealed class StoreHeader
         lines.AddRange(Retimed.ConvertAll(
             static range => $"retimed {range.Sender} {range.From} {range.End} {range.Shift}"));
         lines.AddRange(Lineages.ConvertAll(static lineage => $"history {lineage.Id:x16} {lineage.Since}"));
+        foreach ((ulong id, long time) in BegunAt)
+        {
+            lines.Add($"begun {id:x16} {time}");
+        }
+
         AddDefaultLines(lines);
         string text = string.Join('\n', lines) + "\n";
         return Encoding.UTF8.GetBytes(text + CheckOf(Encoding.UTF8.GetBytes(text)) + "\n");
@@ -257,6 +268,9 @@ internal sealed class StoreHeader
 
     private static ulong Number(string text) =>
         ulong.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);
+
+    private static ulong Identifier(string text) =>
+        ulong.Parse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
 
     // A Lamport time that no clock can reach came from an event that a peer forged. Treat it as absent.
     private static ulong Time(string text) =>
@@ -292,9 +306,10 @@ internal sealed class StoreHeader
                 Retimed.Add(new RetimedRange((uint)Number(sender), Time(from), Time(end), Time(shift)));
                 break;
             case ["history", string id, string since]:
-                ulong number = ulong.Parse(
-                    id, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
-                Lineages.Add(new StoreLineage(number, Time(since)));
+                Lineages.Add(new StoreLineage(Identifier(id), Time(since)));
+                break;
+            case ["begun", string id, string time]:
+                BegunAt[Identifier(id)] = checked((long)Number(time));
                 break;
             case ["machine", string machine]:
                 Machine = Number(machine);

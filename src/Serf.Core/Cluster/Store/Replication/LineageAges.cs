@@ -7,10 +7,12 @@ namespace Serf.Cluster.Store.Replication;
 /// Which lineages are provisional, and which is older (<c>docs/protocol/events.md#provisional-clusters</c>). The time
 /// in an identifier is that of the node that has begun the lineage. If its clock is wrong, digests tell the age.
 /// </summary>
-internal sealed class LineageAges(NodeContext node)
+/// <param name="stored">See <see cref="Format.StoreHeader.BegunAt"/>.</param>
+/// <param name="save">Gets those times when they have changed.</param>
+internal sealed class LineageAges(
+    NodeContext node, IReadOnlyDictionary<ulong, long> stored, Action<Dictionary<ulong, long>> save)
 {
-    // By identifier: when a lineage with such a time has begun, in seconds by this node's clock.
-    private readonly Dictionary<ulong, long> _begunAt = [];
+    private readonly Dictionary<ulong, long> _begunAt = new(stored);
 
     /// <summary>Changes when a digest has shown a lineage to be provisional.</summary>
     public int Version { get; private set; }
@@ -21,7 +23,7 @@ internal sealed class LineageAges(NodeContext node)
     {
         foreach ((ulong id, uint age) in peer.Ages)
         {
-            if (AgeOf(id) is not null)
+            if (AgeOf(id) is not null || age >= StoreLineage.ProvisionalSeconds)
             {
                 continue;
             }
@@ -32,10 +34,9 @@ internal sealed class LineageAges(NodeContext node)
                 _begunAt.Clear();
             }
 
-            if (_begunAt.TryAdd(id, Seconds - age))
-            {
-                Version++;
-            }
+            _begunAt[id] = Math.Max(Seconds - age, 0);
+            Version++;
+            save(new(_begunAt));
         }
     }
 
