@@ -140,7 +140,7 @@ internal sealed class EventReplay(
         eventState.IsContacted = true;
         eventState.ContactedAt = isFirst ? eventState.Clock.Time : eventState.ContactedAt;
         PreviousMembership? stay = isFirst ? eventState.LastStay : null;
-        eventState.MissedFrom ??= FindReturn(isFirst, before, clusterTime, digest, now);
+        eventState.MissedFrom ??= FindReturn(view, isFirst, before, digest, now);
         bool isNewcomer = isFirst && eventState.MissedFrom is null && !HasPast;
         if (isNewcomer)
         {
@@ -283,8 +283,9 @@ internal sealed class EventReplay(
     /// <summary>Finds out whether the node was a member of this cluster before its start.</summary>
     /// <param name="digest">The peer's event store.</param>
     /// <returns>The time of the first event that it has missed; null in another cluster.</returns>
-    private ulong? FindReturn(bool isFirst, ulong before, ulong clusterTime, StoreDigest? digest, Instant now)
+    private ulong? FindReturn(in SerfPushPullView view, bool isFirst, ulong before, StoreDigest? digest, Instant now)
     {
+        ulong clusterTime = LamportClock.Believed(view.EventTime);
         if (eventState.LastStay is not { } stay || clusterTime <= stay.EventTime + 1)
         {
             return null;
@@ -295,9 +296,7 @@ internal sealed class EventReplay(
         // If the clock passed the old time among the current members, it was restarted with them.
         bool isAnew = !isFirst && before > stay.EventTime + 1;
 
-        // A default store has found out before whether this is its cluster.
-        bool isUnverified = !stay.HasPeers && digest is not null && !node.HasDefaultStore
-            && !stored!.CatchUp.SharesPastWith(digest);
+        bool isUnverified = !stay.HasPeers && digest is not null && IsOfOtherCluster(view, digest);
         eventState.ResumedStay = !isAnew && !isUnverified && stay.Shares(members, node.Name) ? stay : null;
         if (eventState.ResumedStay is not null)
         {
@@ -305,6 +304,24 @@ internal sealed class EventReplay(
         }
 
         return eventState.ResumedStay?.EventTime + 1;
+    }
+
+    /// <summary>By its store, this node was not in the peer's cluster.</summary>
+    private bool IsOfOtherCluster(in SerfPushPullView view, StoreDigest digest)
+    {
+        if (stored!.CatchUp.SharesPastWith(digest))
+        {
+            return false;
+        }
+
+        if (!node.HasDefaultStore)
+        {
+            return true;
+        }
+
+        // A default store has found out before that this is its cluster. But it may only have been looking for it.
+        return stored.Writer.Lineages.Count > 0 && !ListsThisNode(view)
+            && StoreLineages.IsYounger(stored.Writer.Lineages, digest.Lineages, stored.Writer.Ages);
     }
 
     /// <returns>True if the recent events in the state are not needed: the store gets them and older ones in

@@ -158,6 +158,25 @@ public sealed class ProvisionalClusterTests
         Assert.Equal(1_800_000_000, head!.BegunAt[Assert.Single(head.Lineages).Id]);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_node_that_restarts_before_the_merge_has_missed_nothing_of_the_older_cluster(bool isDefault)
+    {
+        SerfHost old = StartOld();
+        MemoryDirectory folder = new() { Limits = new() { Node = default, IsDefault = isDefault } };
+        _machines["a"] = (folder, NodeAddress.FromIPv4(0x0A020001, 7946), []);
+        (SerfHost a, _) = StartPair(_joiner);
+        Send(a, "a", 2);
+        _world.Kill(a);
+
+        Join(Start("a", _joiner), old);
+        _world.Run(120);
+
+        Assert.Empty(Of("a", "past").Concat(Of("b", "past")));
+        Assert.Equal(["a 0", "a 1"], Of("old1", "a"));
+    }
+
     [Fact]
     public void A_cluster_that_began_by_a_wrong_clock_is_provisional_no_longer_than_any_other()
     {
