@@ -279,7 +279,8 @@ internal sealed partial class EventStore
         int start = output.Length;
         int count = 0;
         from = Math.Max(from, Floor);
-        for (int index = Sums.IndexFrom(BlockChecksums.BlockOf(from)); index < Sums.Count; index++)
+        int index = Sums.IndexFrom(BlockChecksums.BlockOf(from));
+        while (index < Sums.Count)
         {
             ulong block = Sums.At(index).Block;
             if (block * BlockChecksums.BlockSize >= to)
@@ -289,7 +290,8 @@ internal sealed partial class EventStore
 
             found.Clear();
             records.Clear();
-            foreach (EventId id in Collect(block, (from, to, hiddenFrom), found, records))
+            (ulong end, List<EventId> jobs) = Collect(block, (from, to, hiddenFrom), sizeMax, known, found, records);
+            foreach (EventId id in jobs)
             {
                 if (known?.Contains(id.Mixed) != true)
                 {
@@ -297,7 +299,6 @@ internal sealed partial class EventStore
                 }
             }
 
-            found.RemoveAll(one => known?.Contains(IdAt(records.Written[one.Start..]).Mixed) == true);
             found.Sort();
             for (int next = 0; next < found.Count; next++)
             {
@@ -313,6 +314,16 @@ internal sealed partial class EventStore
                 }
 
                 output.Write(records.Written.Slice(offset, size));
+            }
+
+            if (end < to)
+            {
+                // The block may have more.
+                from = end;
+            }
+            else
+            {
+                index++;
             }
         }
 
@@ -414,27 +425,37 @@ internal sealed partial class EventStore
         return true;
     }
 
-    /// <returns>The compacted jobs of those times.</returns>
-    private List<EventId> Collect(
+    /// <param name="sizeMax">Once it has more, it takes no later times. A block of long events has megabytes.</param>
+    /// <returns>The end of the times that it has taken, and their compacted jobs.</returns>
+    private (ulong End, List<EventId> Compacted) Collect(
         ulong block,
         (ulong From, ulong To, ulong HiddenFrom) times,
+        int sizeMax,
+        HashSet<ulong>? known,
         List<(ulong Time, int Start, int Size)> found,
         ByteBuffer output)
     {
         HashSet<EventId> withdrawn = [];
         ulong compactedUntil = CompactedUntil;
         List<EventId> compacted = [];
+        ulong latest = 0;
         _chunks.Visit(block, block, (in StoreRecord record, ulong _) =>
         {
             bool isSent = record.Kind == StoreRecord.SentKind;
             ulong end = isSent ? times.To : Math.Min(times.To, times.HiddenFrom);
             if (TryReadStoredOrSent(record, out EventRecord eventRecord)
                 && BlockChecksums.BlockOf(eventRecord.Time) == block
-                && eventRecord.Time >= times.From && eventRecord.Time < end)
+                && eventRecord.Time >= times.From && eventRecord.Time < end
+                && known?.Contains(eventRecord.Id.Mixed) != true)
             {
                 int start = output.Length;
                 CopyForPeer(record, eventRecord, compactedUntil, output);
                 found.Add((eventRecord.Time, start, output.Length - start));
+                latest = Math.Max(latest, eventRecord.Time);
+                if (output.Length > sizeMax)
+                {
+                    times.To = latest + 1;
+                }
             }
             else if (record.Kind == StoreRecord.ExcludedKind && RecordContent.Of(record) is { Id: EventId id })
             {
@@ -454,7 +475,7 @@ internal sealed partial class EventStore
             found.RemoveAll(one => withdrawn.Contains(IdAt(output.Written[one.Start..])));
         }
 
-        return compacted;
+        return (times.To, compacted.FindAll(id => id.Time < times.To));
     }
 
     private static void CopyForPeer(

@@ -96,6 +96,31 @@ public class StoreLimitTests
     }
 
     [Fact]
+    public void A_piece_for_a_peer_needs_no_memory_for_a_whole_block_of_long_events()
+    {
+        const int Count = 1000;
+        EventStore store = StoreLoader.Open(_folder, new StoreOptions { Node = _options.Node }, new ListLog(_lines));
+        for (ulong time = 1; time <= Count; time++)
+        {
+            Assert.Null(store.Append([new UserEvent(time, ByteString.FromText("long"), new byte[8500], false)], Now));
+        }
+
+        EventStore peer = StoreLoader.Open(new MemoryDirectory(), store.Options, new ListLog(_lines));
+        using ByteBuffer piece = new();
+        for (ulong from = 0; from < 2 * Count;)
+        {
+            piece.Clear();
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            from = store.CopyTimes(from, 2 * Count, 256 * 1024, piece);
+
+            Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, Count * 8500 / 2);
+            Assert.Null(peer.Merge(piece.Written, []));
+        }
+
+        Assert.Equal((ulong)Count, peer.End);
+    }
+
+    [Fact]
     public void One_call_brings_a_store_below_its_size_and_packs_before_it_drops()
     {
         EventStore store = Open(_options with { SizeMax = 300_000 });
