@@ -40,6 +40,7 @@ public sealed class OutcomeMachine : IDisposable
         Variables = new Dictionary<string, string>
         {
             ["SERF_RPC_ADDR"] = $"unix://{directory}/{name}.rpc",
+            [StateHome.Variable] = Disk,
             ["PATH"] = $"{directory}:{Environment.GetEnvironmentVariable("PATH")}",
         };
         Wipe();
