@@ -162,6 +162,33 @@ public sealed class DefaultStoreTests : BlackboxTest
     }
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_cluster_that_remembers_the_name_gets_nothing_from_a_visit_to_another(bool meetsNoStoreFirst)
+    {
+        Agent server = Start("a", "-event-handler=user:wipe=" + Recorder("runs"), "-event-handler=one:mail=" + Recorder("jobs"));
+        Agent entrance = meetsNoStoreFirst ? Start("plain", "-event-store=off", "-join=" + server.Gossip) : server;
+        Agent laptop = Start("laptop", "-join=" + entrance.Gossip);
+        laptop.Run("event", "-wait", "-coalesce=false", "wipe", "before");
+        Stop(laptop);
+        Agent staging = Start("staging");
+        laptop = Restart(laptop, "-join=" + staging.Gossip);
+        laptop.Run("queue", "-create", "mail");
+        laptop.Run("event", "mail", "trial");
+        laptop.Run("event", "-coalesce=false", "wipe", "trial");
+        Stop(laptop);
+
+        laptop = Restart(laptop, "-join=" + entrance.Gossip);
+        laptop.Process.WaitForOutput("1 jobs of 'mail' are dropped");
+        laptop.Run("event", "-coalesce=false", "wipe", "real");
+        laptop.Run("event", "mail", "real");
+
+        Assert.EndsWith("|real", Assert.Single(AwaitRecorded("jobs", 1)), StringComparison.Ordinal);
+        AwaitRecorded("runs", 2);
+        Assert.Equal(["before", "real"], PayloadsOf("wipe"));
+    }
+
+    [Theory]
     [InlineData("list")]
     [InlineData("snapshot")]
     [InlineData("address")]

@@ -23,7 +23,7 @@ if [ "$(id -u)" = 0 ]; then
 fi
 
 status=0
-for script in scenario.py invites.py tokens.py kept.py names.py delays.py keys.py; do
+for script in scenario.py invites.py tokens.py kept.py names.py delays.py keys.py default_store.py; do
     # Unquoted on purpose, for word splitting.
     (cd "$work" && HOME=$work $user python3 -Bu $script old new) || status=1
 done

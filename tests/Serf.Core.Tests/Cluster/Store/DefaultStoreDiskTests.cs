@@ -68,6 +68,18 @@ public sealed class DefaultStoreDiskTests
     }
 
     [Fact]
+    public void A_store_that_names_no_machine_is_taken_for_this_one()
+    {
+        Assert.Null(Open(machine: 0).Sync());
+
+        EventStore store = Open();
+
+        Assert.False(store.IsStale);
+        Assert.Null(store.Sync());
+        Assert.True(Open(machine: 2).IsDisplaced);
+    }
+
+    [Fact]
     public void A_store_stays_stale_through_a_restart_on_a_disk_that_is_still_full()
     {
         Assert.Null(Open().Sync());

@@ -85,6 +85,13 @@ internal static class StoreLoader
         directory = new FallbackDirectory(directory, log) { IsOpening = true };
         StoreHeader head = ReadHead(directory, options, log);
 
+        // Release 1.24 drops the line when it uses the store after a rollback. That does not make this another machine.
+        if (head.Machine == 0 && options.Machine != 0)
+        {
+            head.Machine = options.Machine;
+            _ = head.Write(directory);
+        }
+
         // A copy in a machine's image is as old as the image. On another port, the name may be that of another node.
         if (lacksEvents || head.Machine != options.Machine)
         {

@@ -42,6 +42,9 @@ internal sealed class ClusterReturn(
     private readonly bool _hasPastEvents = store.HasPast || store.End > 0;
     private uint[] _peers = [.. store.Peers];
 
+    // An agent of 1.24 has last met the cluster with this store, as its configured one, and has dropped the peers.
+    private readonly bool _wasConfigured = store.HasPast && store.Peers.Count == 0;
+
     // The join addresses at which the node has had members.
     private readonly List<NodeAddress> _recordedTargets = [];
 
@@ -130,6 +133,9 @@ internal sealed class ClusterReturn(
             writer.Run(opened => opened.SetJoining(JoinHash));
         }
 
+        // If the node has forgotten its former peers, it records the new ones at once.
+        OnMembersChanged(now);
+
         // The peer has not believed this node's digest. Members whose clocks are behind send events that it refuses.
         bool isAhead = peer.EventTime < eventState.TimeMin;
         if (!sharesLineage && (digest is not null || isAhead))
@@ -206,7 +212,7 @@ internal sealed class ClusterReturn(
         }
 
         // Of two nodes that are both in doubt, the one that joins gives way.
-        if (sharesLineage || peer.ListsThisNode || (peer.HasDialled && digest is { IsTentative: true }))
+        if (sharesLineage || (peer.HasDialled && digest is { IsTentative: true }))
         {
             return true;
         }
@@ -223,8 +229,15 @@ internal sealed class ClusterReturn(
             return true;
         }
 
+        // The members may have lost their stores. Or a new cluster has their names and addresses, and not this node's.
         bool hasOtherLineage = writer.Lineages.Count > 0 && digest is { Lineages.Count: > 0 };
-        return !hasOtherLineage && members.FindOthers(member => _peers.Contains(FingerprintOf(member))).Count > 0;
+        if (members.FindOthers(member => _peers.Contains(FingerprintOf(member))).Count > 0)
+        {
+            return peer.ListsThisNode || !hasOtherLineage;
+        }
+
+        // Each cluster that a laptop has visited lists its name, so that counts only if there is nothing else to go by.
+        return _wasConfigured && peer.ListsThisNode && !hasOtherLineage;
     }
 
     // After a rollback and a second upgrade, the cluster remembers the other program. A snapshot is more exact.
@@ -236,8 +249,24 @@ internal sealed class ClusterReturn(
             return false;
         }
 
-        return digest is { SawNoStore: true }
-            || (Node.Swim.OwnMetaAtPeer is { } meta && ProgramRelease.In(meta).Major < FirstMajor);
+        if (digest is { SawNoStore: true })
+        {
+            return true;
+        }
+
+        if (Node.Swim.OwnMetaAtPeer is not { } meta)
+        {
+            return false;
+        }
+
+        // The manual says to give this store to 1.24 after a rollback. Then it has all that the node has handled.
+        ProgramRelease last = ProgramRelease.In(meta);
+        if (_wasConfigured && last.IsSupported)
+        {
+            return false;
+        }
+
+        return last.Major < FirstMajor;
     }
 
     private void Skip(ulong clusterTime)

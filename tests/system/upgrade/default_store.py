@@ -1,0 +1,87 @@
+"""default_store.py OLD NEW: a node with a default store handles each event once, through a rollback and an upgrade."""
+import signal
+import sys
+from pathlib import Path
+
+from cluster import Program
+from harness import Failure, PlainAgent, kill, wait_for
+
+
+class Scenario:
+    def __init__(self, old: Program, new: Program, name: str):
+        self.old, self.new = old, new
+        self.root = Path(f"{old.release}-{name}").resolve()
+        self.root.mkdir()
+        self.runs = self.root / "runs"
+        self.runs.touch()
+        self.sender = PlainAgent(new.path, "sender", "127.0.41.1", self.root)
+        self.agents = [self.sender]
+
+    def keep_store(self) -> None:
+        """The earlier release gets the store, as the release's page says, and the setting is removed afterwards."""
+        self.begin()
+        self.send("missed-by-old")
+        self.start(self.old, f"-event-store={self.root}/stores/worker")
+        self.send("old")
+        self.expect("new", "missed-by-old", "old")
+        self.stop()
+        self.send("missed-by-new")
+        self.start(self.new)
+        self.send("again")
+        self.expect("new", "missed-by-old", "old", "missed-by-new", "again")
+
+    def use_other_store(self) -> None:
+        """The default store lacks an event that the node has handled."""
+        self.begin()
+        self.start(self.old, f"-event-store={self.root}/other")
+        self.send("old")
+        self.expect("new", "old")
+        self.stop()
+        self.start(self.new)
+        self.send("again")
+        self.expect("new", "old", "again")
+
+    def begin(self) -> None:
+        self.sender.start()
+        self.start(self.new)
+        self.send("new")
+        self.expect("new")
+        self.stop()
+
+    def start(self, program: Program, *flags: str) -> None:
+        worker = PlainAgent(program.path, "worker", "127.0.41.2", self.root, f"-join={self.sender.host}",
+                            f"-event-handler=user:item=cat >>'{self.runs}'", *flags)
+        self.agents.append(worker)
+        worker.start()
+        wait_for("the worker has joined", lambda: "worker" in self.sender.run("members", "-status=alive"))
+
+    def stop(self) -> None:
+        self.agents[-1].end(signal.SIGINT)
+
+    def send(self, payload: str) -> None:
+        self.sender.run("event", "-coalesce=false", "item", payload)
+
+    def expect(self, *payloads: str) -> None:
+        wait_for(f"{payloads[-1]} has run", lambda: payloads[-1] in self.runs.read_text().split(), 30)
+        runs = self.runs.read_text().split()
+        if runs != list(payloads):
+            raise Failure(f"expected the runs {payloads}, and got {runs}")
+
+
+def main() -> int:
+    old, new = Program(sys.argv[1]), Program(sys.argv[2])
+    for play in Scenario.keep_store, Scenario.use_other_store:
+        scenario = Scenario(old, new, play.__name__)
+        try:
+            play(scenario)
+        except Failure as failure:
+            print("  FAILED:", failure)
+            return 1
+        finally:
+            kill(*scenario.agents)
+    print("  a default store goes through a rollback, and no event is skipped or repeated")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
