@@ -169,8 +169,8 @@ internal sealed class VerdictChecker(SimCluster cluster) : AgentObserver
         && run.SeenAt + SimAgent.SyncTime < Instant.Min(run.Agent.EndedAt, wait.BegunAt)
             && !run.Agent.WasFrozenSince(run.SeenAt);
 
-    private bool Names(Wait wait, Machine machine) => cluster.Machines.Exists(other => other.Runs.Exists(
-        run => run.Event.Id == wait.Id && run.Event.Target?.Names(ByteString.FromText(machine.Name)) == true));
+    private bool Names(Wait wait, Machine machine) =>
+        _events.GetValueOrDefault(wait.Id)?.Target?.Names(ByteString.FromText(machine.Name)) == true;
 
     // The other kinds of failure say nothing about a process.
     private static bool IsTrue(HandlerResult result, List<SimRun> runs) =>
