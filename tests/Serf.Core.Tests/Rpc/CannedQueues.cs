@@ -96,6 +96,8 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
 
     public void AwaitJob(EventId id, Action onCompleted, Instant now) => OnAwait(onCompleted);
 
+    public void AwaitQueues(Action onCompleted, Instant now) => OnAwait(onCompleted);
+
     public bool MayBeOpen(EventId id) => false;
 
     public string? Retry(EventId id, RetryRequest retry, Instant now)

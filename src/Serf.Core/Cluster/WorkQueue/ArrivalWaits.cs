@@ -55,6 +55,10 @@ internal sealed class ArrivalWaits(
         Await(_ => IsKnown(id), _jobTimeout, () => AwaitWritten(_ => onCompleted()), now);
     }
 
+    /// <summary>Waits until the condition holds, or for as long as most nodes take to catch up.</summary>
+    public void AwaitCatchUp(Predicate<Instant> condition, Action onCompleted, Instant now) =>
+        Await(condition, _catchUpTimeout, onCompleted, now);
+
     public override void Advance(Instant now)
     {
         foreach (Wait wait in _waits.ToArray())
