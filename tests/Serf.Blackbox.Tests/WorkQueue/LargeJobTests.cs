@@ -92,6 +92,7 @@ public sealed class LargeJobTests : BlackboxTest
         first.Run("queue", "-create", "hooks");
         first.Run("event", "hooks", new string('x', 50_000));
         first.Process.Send(Signal.Kill);
+        first.Process.WaitForExit();
 
         Assert.Equal([PathOf($"a/files/{Id}.payload")], Directory.GetFileSystemEntries(PathOf("a/files")));
         Assert.Equal(new string('x', 50_000), File.ReadAllText(PathOf($"a/files/{Id}.payload")));
