@@ -188,6 +188,47 @@ public sealed class DefaultStoreTests : BlackboxTest
         Assert.Equal(["before", "real"], PayloadsOf("wipe"));
     }
 
+    [Fact]
+    public void A_join_by_hand_takes_no_job_along_from_the_cluster_of_the_configured_address()
+    {
+        Agent staging = Start("staging");
+        string configured = "-retry-join=" + staging.Gossip;
+        Agent laptop = Start("laptop", configured);
+        laptop.AwaitStatuses("laptop=alive staging=alive");
+        laptop.Run("queue", "-create", "mail");
+        laptop.Run("event", "mail", "trial");
+        Stop(laptop);
+        Stop(staging);
+        Agent server = Start("a", "-event-handler=one:mail=" + Recorder("jobs"));
+
+        laptop = Restart(laptop, configured);
+        laptop.Run("join", server.Gossip);
+        laptop.Process.WaitForOutput("1 jobs of 'mail' are dropped");
+        server.Run("event", "mail", "real");
+
+        Assert.EndsWith("|real", Assert.Single(AwaitRecorded("jobs", 1)), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_member_that_returns_to_new_members_through_one_without_a_store_keeps_its_jobs()
+    {
+        Agent old = Start("old");
+        Agent member = Start("b", "-join=" + old.Gossip);
+        member.Run("queue", "-create", "mail");
+        Stop(member);
+        Agent heir = Start("heir", "-join=" + old.Gossip, "-event-handler=one:mail=" + Recorder("jobs"));
+        Agent entrance = Start("plain", "-event-store=off", "-join=" + old.Gossip);
+        heir.AwaitStatuses("heir=alive old=alive plain=alive");
+        Stop(old);
+        member = Restart(member);
+        member.Run("event", "mail", "kept");
+        Stop(member);
+
+        Restart(member, "-join=" + entrance.Gossip);
+
+        Assert.EndsWith("|kept", Assert.Single(AwaitRecorded("jobs", 1, TimeSpan.FromSeconds(90))), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("list")]
     [InlineData("snapshot")]

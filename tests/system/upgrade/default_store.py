@@ -1,4 +1,5 @@
-"""default_store.py OLD NEW: a node with a default store handles each event once, through a rollback and an upgrade."""
+"""default_store.py OLD NEW: a default store goes through a rollback, and keeps clusters of the earlier release apart."""
+import re
 import signal
 import sys
 from pathlib import Path
@@ -41,6 +42,24 @@ class Scenario:
         self.send("again")
         self.expect("new", "old", "again")
 
+    def visit_two_clusters(self) -> None:
+        """Each is one node of the earlier release, and has a job."""
+        servers = [PlainAgent(self.old.path, name, host, self.root, f"-event-store={name}.store")
+                   for name, host in (("staging", "127.0.41.3"), ("production", "127.0.41.4"))]
+        for server in servers:
+            self.agents.append(server)
+            server.start()
+            server.run("queue", "-create", "mail")
+            server.run("event", "mail", f"from-{server}")
+        for server in servers * 2:
+            laptop = PlainAgent(self.new.path, "laptop", "127.0.41.5", self.root, f"-join={server.host}")
+            self.agents.append(laptop)
+            laptop.start()
+            wait_for(f"the laptop has the job of {server}", lambda: f"from-{server}" in jobs_on(laptop))
+            if jobs_on(laptop) != [f"from-{server}"]:
+                raise Failure(f"the laptop has brought {jobs_on(laptop)} to {server}")
+            self.stop()
+
     def begin(self) -> None:
         self.sender.start()
         self.start(self.new)
@@ -68,9 +87,13 @@ class Scenario:
             raise Failure(f"expected the runs {payloads}, and got {runs}")
 
 
+def jobs_on(agent: PlainAgent) -> list[str]:
+    return re.findall(r"from-\w+", agent.attempt("queue", "-list", "mail").stdout)
+
+
 def main() -> int:
     old, new = Program(sys.argv[1]), Program(sys.argv[2])
-    for play in Scenario.keep_store, Scenario.use_other_store:
+    for play in Scenario.keep_store, Scenario.use_other_store, Scenario.visit_two_clusters:
         scenario = Scenario(old, new, play.__name__)
         try:
             play(scenario)
@@ -79,7 +102,7 @@ def main() -> int:
             return 1
         finally:
             kill(*scenario.agents)
-    print("  a default store goes through a rollback, and no event is skipped or repeated")
+    print("  a default store goes through a rollback, and passes no job to another cluster")
     return 0
 
 

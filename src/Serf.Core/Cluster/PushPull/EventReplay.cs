@@ -29,6 +29,9 @@ internal sealed class EventReplay(
     // The last state that this node has written was an answer. The peer's state is merged right after that.
     private bool _hasAnswered;
 
+    // The exchange with which the node has joined, if its default store has waited for another one.
+    private (ulong ClusterTime, bool? IgnoresOld)? _firstExchange;
+
     public bool HasStore => stored is not null;
 
     /// <summary>
@@ -118,7 +121,11 @@ internal sealed class EventReplay(
                 return;
             }
 
-            stored.Return.Decide(digest, new FirstPeer(clusterTime, ListsThisNode(view), _hasAnswered), now);
+            if (!stored.Return.TryDecide(digest, new FirstPeer(clusterTime, ListsThisNode(view), _hasAnswered), now))
+            {
+                _firstExchange ??= (clusterTime, ignoresOld);
+                return;
+            }
         }
 
         // The peer may be about to forget a past that it does not share with this node.
@@ -144,8 +151,9 @@ internal sealed class EventReplay(
         bool isNewcomer = isFirst && eventState.MissedFrom is null && !HasPast;
         if (isNewcomer)
         {
-            bool replays = !(ignoresOld ?? !node.Options.ReplaysOnJoin);
-            eventState.TimeMin = Math.Max(eventState.TimeMin, UserEventState.ArrivalTime(clusterTime, replays));
+            (ulong joinedAt, bool? skipsOld) = _firstExchange ?? (clusterTime, ignoresOld);
+            bool replays = !(skipsOld ?? !node.Options.ReplaysOnJoin);
+            eventState.TimeMin = Math.Max(eventState.TimeMin, UserEventState.ArrivalTime(joinedAt, replays));
             eventState.EmptyBefore = eventState.TimeMin;
             eventState.NewSince = ListsThisNode(view) ? 0 : eventState.TimeMin;
             node.Snapshot?.RecordArrival(Math.Max(eventState.TimeMin, 1) - 1, now);

@@ -148,9 +148,10 @@ internal sealed class AgentJoins(
     }
 
     /// <param name="retry">Decides the level of an error; null if the join is not retried.</param>
+    /// <param name="isRequested">A client has named the addresses, not the configuration.</param>
     public void Begin(
         IReadOnlyList<string> texts, bool replay, CallCompleted onCompleted, LogLevel level = LogLevel.Info,
-        JoinRetry? retry = null)
+        JoinRetry? retry = null, bool isRequested = false)
     {
         IReadOnlyList<string> addresses = JoinList.Split(texts);
         string replayText = replay ? "true" : "false";
@@ -166,7 +167,8 @@ internal sealed class AgentJoins(
             End(error, count, end, onCompleted, retry);
         }
 
-        if (!TryResolve(addresses, (targets, now) => node.BeginJoin(targets, !replay, EndJoin, now)))
+        if (!TryResolve(
+            addresses, (targets, now) => node.BeginJoin(targets, !replay, EndJoin, now, isRequested: isRequested)))
         {
             End("too many joins wait for their names", 0, MonotonicClock.Now, onCompleted, retry);
         }

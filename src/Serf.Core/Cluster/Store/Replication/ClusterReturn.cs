@@ -40,6 +40,7 @@ internal sealed class ClusterReturn(
     private readonly bool _isDisplaced = store.IsDisplaced;
     private readonly ulong _joining = store.Joining;
     private readonly bool _hasPastEvents = store.HasPast || store.End > 0;
+    private readonly DigestRequests _requests = new(node, eventState, peers);
     private uint[] _peers = [.. store.Peers];
 
     // An agent of 1.24 has last met the cluster with this store, as its configured one, and has dropped the peers.
@@ -50,6 +51,12 @@ internal sealed class ClusterReturn(
 
     // The snapshot has one of the recorded members.
     private bool _isRejoining;
+
+    // A client has asked for a join before the configured addresses have answered.
+    private bool _isSentElsewhere;
+
+    // What the first peer has remembered of this node; null before that. Later ones may have heard of this agent.
+    private (bool IsListed, bool HasRunWithoutStore)? _remembered;
 
     // The snapshot has shown that the node has handled the events before this time; 0 if the store knows of them.
     private ulong _snapshotEnd;
@@ -76,13 +83,15 @@ internal sealed class ClusterReturn(
         }
     }
 
-    public void OnJoin(IReadOnlyList<JoinTarget> targets)
+    /// <param name="isRequested">A client has named the targets, not the configuration.</param>
+    public void OnJoin(IReadOnlyList<JoinTarget> targets, bool isRequested)
     {
-        if (!IsOpen)
+        if (!IsOpen || (_isSentElsewhere && !isRequested))
         {
             return;
         }
 
+        _isSentElsewhere = isRequested;
         _recordedTargets.Clear();
         foreach (JoinTarget target in targets)
         {
@@ -107,11 +116,25 @@ internal sealed class ClusterReturn(
 
     /// <summary>Call this while <see cref="IsOpen"/>, before the events of the peer's state are merged.</summary>
     /// <param name="digest">The peer's store; null for none.</param>
-    public void Decide(StoreDigest? digest, in FirstPeer peer, Instant now)
+    /// <returns>False if a later exchange will decide. The events of this one must not be merged.</returns>
+    public bool TryDecide(StoreDigest? digest, in FirstPeer peer, Instant now)
     {
+        bool isFirst = _remembered is null;
+        _remembered ??= (peer.ListsThisNode, HasRunWithoutStore(digest));
         bool sharesLineage = StoreLineages.SharedSince(writer.Lineages, digest?.Lineages ?? []) is not null;
-        if (!IsSameCluster(digest, peer, sharesLineage))
+        if (!IsSameCluster(digest, peer with { ListsThisNode = _remembered.Value.IsListed }, sharesLineage))
         {
+            // The jobs would be lost, and a member with a store may still show that they belong here.
+            if (isFirst && digest is null && MayShareLineage())
+            {
+                _requests.Begin();
+            }
+
+            if (_requests.ArePending && digest is null)
+            {
+                return false;
+            }
+
             Leave(now);
         }
         else if (!writer.HasPast && !WasJoining)
@@ -119,7 +142,7 @@ internal sealed class ClusterReturn(
             // The first node of a cluster keeps its jobs. But what was tried on it alone is no part of a replay.
             HideEarlierEvents();
         }
-        else if (writer.HasPast && (_isStale || HasRunWithoutStore(digest)))
+        else if (writer.HasPast && (_isStale || _remembered.Value.HasRunWithoutStore))
         {
             Skip(peer.EventTime);
         }
@@ -128,21 +151,26 @@ internal sealed class ClusterReturn(
             writer.Arrive(eventState.TimeMin);
         }
 
-        if (JoinHash != _joining)
+        // The configured addresses may lead to the cluster that the node has just left.
+        ulong joining = _isSentElsewhere ? 0 : JoinHash;
+        if (joining != _joining)
         {
-            writer.Run(opened => opened.SetJoining(JoinHash));
+            writer.Run(opened => opened.SetJoining(joining));
         }
 
         // If the node has forgotten its former peers, it records the new ones at once.
         OnMembersChanged(now);
 
         // The peer has not believed this node's digest. Members whose clocks are behind send events that it refuses.
-        bool isAhead = peer.EventTime < eventState.TimeMin;
-        if (!sharesLineage && (digest is not null || isAhead))
+        bool isAhead = !sharesLineage && peer.EventTime < eventState.TimeMin;
+        ByteString name = digest?.Node ?? default;
+        bool isBelieved = sharesLineage && members.Find(name.Span) is { Release.ReadsTentativeDigests: true };
+        if (!isBelieved && (digest is not null || isAhead))
         {
-            ByteString name = digest?.Node ?? default;
             Node.Later(at => Introduce(name, isAhead, at));
         }
+
+        return true;
     }
 
     public void OnMembersChanged(Instant now)
@@ -200,7 +228,7 @@ internal sealed class ClusterReturn(
         }
 
         // Nobody has sent the node elsewhere. Its cluster may have been replaced meanwhile, member by member.
-        if (WasJoining)
+        if (WasJoining && !(_isSentElsewhere && HasOwnCluster(digest)))
         {
             return true;
         }
@@ -239,6 +267,14 @@ internal sealed class ClusterReturn(
         // Each cluster that a laptop has visited lists its name, so that counts only if there is nothing else to go by.
         return _wasConfigured && peer.ListsThisNode && !hasOtherLineage;
     }
+
+    // Otherwise the node has met at most new nodes, and a client may have shown it the way to the cluster it looks for.
+    private bool HasOwnCluster(StoreDigest? digest) =>
+        writer.HasPast && !StoreLineages.IsYounger(writer.Lineages, digest?.Lineages ?? [], writer.Ages);
+
+    private bool MayShareLineage() => !_isDisplaced && writer.Lineages.Count > 0
+        && members.FindOthers(static member => member is { Status: MemberStatus.Alive, Release.IsSupported: true })
+            .Count > 0;
 
     // After a rollback and a second upgrade, the cluster remembers the other program. A snapshot is more exact.
     private bool HasRunWithoutStore(StoreDigest? digest)

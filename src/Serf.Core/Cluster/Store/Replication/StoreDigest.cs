@@ -16,7 +16,10 @@ internal sealed class StoreDigest
     public const int LineageCountMax = 16;
 
     private const byte Version = 1;
-    private const byte TentativeFlag = 1;
+
+    // Release 1.24 ignores this version. It would adopt the lineages, and two clusters would then seem to share a past.
+    private const byte TentativeVersion = 2;
+
     private const byte SawNoStoreFlag = 2;
     private const byte AgesFlag = 4;
 
@@ -73,7 +76,7 @@ internal sealed class StoreDigest
 
     public void Write(ByteBuffer output)
     {
-        output.WriteByte(Version);
+        output.WriteByte(IsTentative ? TentativeVersion : Version);
         Varint.WriteText(Node.Span, output);
         Varint.Write(Floor, output);
         Varint.Write((ulong)Lineages.Count, output);
@@ -92,8 +95,7 @@ internal sealed class StoreDigest
             before = block;
         }
 
-        byte flags = (byte)((IsTentative ? TentativeFlag : 0) | (SawNoStore ? SawNoStoreFlag : 0)
-            | (Ages.Count > 0 ? AgesFlag : 0));
+        byte flags = (byte)((SawNoStore ? SawNoStoreFlag : 0) | (Ages.Count > 0 ? AgesFlag : 0));
         if (KeptSum != 0 || flags != 0)
         {
             Varint.WriteFixed(KeptSum, sizeof(ulong), output);
@@ -117,7 +119,8 @@ internal sealed class StoreDigest
     public static StoreDigest? Read(ReadOnlySpan<byte> source)
     {
         VarintReader parts = new(source);
-        if (parts.Fixed(sizeof(byte)) != Version)
+        ulong version = parts.Fixed(sizeof(byte));
+        if (version is not (Version or TentativeVersion))
         {
             return null;
         }
@@ -147,7 +150,7 @@ internal sealed class StoreDigest
 
         digest.KeptSum = parts.Rest.Length >= sizeof(ulong) ? parts.Fixed(sizeof(ulong)) : 0;
         ulong flags = parts.Rest.IsEmpty ? 0 : parts.Fixed(sizeof(byte));
-        digest.IsTentative = (flags & TentativeFlag) != 0;
+        digest.IsTentative = version == TentativeVersion;
         digest.SawNoStore = (flags & SawNoStoreFlag) != 0;
         if ((flags & AgesFlag) != 0)
         {
