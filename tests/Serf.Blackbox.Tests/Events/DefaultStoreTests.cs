@@ -189,6 +189,23 @@ public sealed class DefaultStoreTests : BlackboxTest
     }
 
     [Fact]
+    public void A_replay_in_another_cluster_says_which_events_it_leaves_out()
+    {
+        Agent laptop = Start("laptop", "-join=" + Start("staging").Gossip);
+        laptop.Run("event", "-coalesce=false", "item", "trial");
+        Stop(laptop);
+        Agent server = Start("a");
+        server.Run("event", "-coalesce=false", "item", "1");
+        server.Run("event", "-coalesce=false", "item", "2");
+        laptop = Restart(laptop, "-event-handler=user=" + Recorder("runs"));
+
+        laptop.Run("join", "-replay", server.Gossip);
+
+        laptop.Process.WaitForOutput("The replay leaves out the events before Lamport time 2,");
+        Assert.EndsWith("|2", Assert.Single(AwaitRecorded("runs", 1)), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_join_by_hand_takes_no_job_along_from_the_cluster_of_the_configured_address()
     {
         Agent staging = Start("staging");

@@ -153,6 +153,11 @@ internal sealed class EventReplay(
         {
             (ulong joinedAt, bool? skipsOld) = _firstExchange ?? (clusterTime, ignoresOld);
             bool replays = !(skipsOld ?? !node.Options.ReplaysOnJoin);
+            if (replays)
+            {
+                WarnOfShortReplay(joinedAt);
+            }
+
             eventState.TimeMin = Math.Max(eventState.TimeMin, UserEventState.ArrivalTime(joinedAt, replays));
             eventState.EmptyBefore = eventState.TimeMin;
             eventState.NewSince = ListsThisNode(view) ? 0 : eventState.TimeMin;
@@ -221,6 +226,18 @@ internal sealed class EventReplay(
         eventState.TimeMin = Math.Max(eventState.TimeMin, time);
         stored!.Writer.Arrive(Math.Max(eventState.TimeMin, 1));
         node.Snapshot?.RecordArrival(Math.Max(eventState.TimeMin, 1) - 1, now);
+    }
+
+    // A default store keeps the node's event clock from an earlier cluster, as the original does with a snapshot.
+    private void WarnOfShortReplay(ulong clusterTime)
+    {
+        if (node.HasDefaultStore && eventState.TimeMin > 1 && clusterTime > 1)
+        {
+            node.Log.Write(
+                LogLevel.Warn,
+                $"serf: The replay leaves out the events before Lamport time {eventState.TimeMin}, which this node had "
+                + "reached before its start. To replay all, start the agent with -replay and no snapshot");
+        }
     }
 
     // As in the original, a leave resets the snapshot's event time, and a replay then includes known events.
