@@ -151,17 +151,7 @@ internal sealed class EventReplay(
         bool isNewcomer = isFirst && eventState.MissedFrom is null && !HasPast;
         if (isNewcomer)
         {
-            (ulong joinedAt, bool? skipsOld) = _firstExchange ?? (clusterTime, ignoresOld);
-            bool replays = !(skipsOld ?? !node.Options.ReplaysOnJoin);
-            if (replays)
-            {
-                WarnOfShortReplay(joinedAt);
-            }
-
-            eventState.TimeMin = Math.Max(eventState.TimeMin, UserEventState.ArrivalTime(joinedAt, replays));
-            eventState.EmptyBefore = eventState.TimeMin;
-            eventState.NewSince = ListsThisNode(view) ? 0 : eventState.TimeMin;
-            node.Snapshot?.RecordArrival(Math.Max(eventState.TimeMin, 1) - 1, now);
+            Arrive(view, clusterTime, ignoresOld, now);
         }
 
         if (isFirst && stored is not null)
@@ -212,6 +202,22 @@ internal sealed class EventReplay(
         }
 
         gaps.RecordReplay(earliest, before, now);
+    }
+
+    /// <summary>A node without a past in this cluster decides with which event it begins.</summary>
+    private void Arrive(in SerfPushPullView view, ulong clusterTime, bool? ignoresOld, Instant now)
+    {
+        (ulong joinedAt, bool? skipsOld) = _firstExchange ?? (clusterTime, ignoresOld);
+        bool replays = !(skipsOld ?? !node.Options.ReplaysOnJoin);
+        if (replays)
+        {
+            WarnOfShortReplay(joinedAt);
+        }
+
+        eventState.TimeMin = Math.Max(eventState.TimeMin, UserEventState.ArrivalTime(joinedAt, replays));
+        eventState.EmptyBefore = eventState.TimeMin;
+        eventState.NewSince = ListsThisNode(view) ? 0 : eventState.TimeMin;
+        node.Snapshot?.RecordArrival(Math.Max(eventState.TimeMin, 1) - 1, now);
     }
 
     /// <summary>
