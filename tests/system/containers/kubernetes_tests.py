@@ -154,6 +154,7 @@ def pod_jobs() -> None:
     for _ in range(2):
         send(8)
     first.stop()
+    wait_for("the pod has left", lambda: members(sender, "left") == {"web-a"})
     check(jobs(first, "begin") == jobs(first, "end"), "the stop has interrupted a job")
     check(len(jobs(first, "begin")) < 5, "the stopping pod has taken further jobs")
     second.start()
@@ -165,7 +166,7 @@ def pod_jobs() -> None:
 
     Pod(job_of("job")).start().complete()
     check(len(jobs(first, "end") + jobs(second, "end")) == 6, "the Job's event has not run")
-    wait_for("the pods have left", lambda: members(sender, "left") == {"web-a", "job"})
+    wait_for("the Job has left", lambda: "job" in members(sender, "left"))
 
 
 def pod_rotation() -> None:
