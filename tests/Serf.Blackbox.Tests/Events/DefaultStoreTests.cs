@@ -188,21 +188,54 @@ public sealed class DefaultStoreTests : BlackboxTest
         Assert.Equal(["before", "real"], PayloadsOf("wipe"));
     }
 
-    [Fact]
-    public void A_replay_in_another_cluster_says_which_events_it_leaves_out()
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    public void A_join_fails_if_its_replay_in_another_cluster_would_be_short(bool firstHasStore, bool secondHasStore)
     {
         Agent laptop = Start("laptop", "-join=" + Start("staging").Gossip);
         laptop.Run("event", "-coalesce=false", "item", "trial");
         Stop(laptop);
-        Agent server = Start("a");
+        Agent server = Start("a", firstHasStore ? [] : ["-event-store=off"]);
+        Start("b", ["-join=" + server.Gossip, .. secondHasStore ? [] : new[] { "-event-store=off" }]);
         server.Run("event", "-coalesce=false", "item", "1");
         server.Run("event", "-coalesce=false", "item", "2");
-        laptop = Restart(laptop, "-event-handler=user=" + Recorder("runs"));
+        laptop = Restart(laptop);
 
-        laptop.Run("join", "-replay", server.Gossip);
+        CliResult join = laptop.Cli("join", "-replay", server.Gossip);
 
-        laptop.Process.WaitForOutput("The replay leaves out the events before Lamport time 2,");
-        Assert.EndsWith("|2", Assert.Single(AwaitRecorded("runs", 1)), StringComparison.Ordinal);
+        Assert.Equal(1, join.ExitCode);
+        Assert.Contains("cannot replay the events before Lamport time 2,", join.Error, StringComparison.Ordinal);
+        Stop(laptop);
+        Restart(laptop, "-replay", "-event-handler=user=" + Recorder("runs")).Run("join", "-replay", server.Gossip);
+        AwaitRecorded("runs", 2);
+        Assert.Equal(["1", "2"], PayloadsOf("item"));
+    }
+
+    [Fact]
+    public void A_replay_in_another_cluster_without_events_succeeds()
+    {
+        Agent laptop = Start("laptop", "-join=" + Start("staging").Gossip);
+        laptop.Run("event", "-coalesce=false", "item", "trial");
+        Stop(laptop);
+
+        Assert.Equal(0, Restart(laptop).Cli("join", "-replay", Start("a").Gossip).ExitCode);
+    }
+
+    [Fact]
+    public void A_join_with_a_replay_runs_the_events_of_a_time_without_the_store()
+    {
+        Agent sender = Start("a");
+        Agent node = Start("b", "-join=" + sender.Gossip);
+        node.Run("event", "-coalesce=false", "item", "0");
+        Stop(node);
+        Stop(Keep(new Agent(Binaries.Peer, "b", node.Address, ["-join=" + sender.Gossip])).Started());
+        sender.Run("event", "-coalesce=false", "item", "1");
+
+        Restart(node, "-event-handler=user=" + Recorder("runs")).Run("join", "-replay", sender.Gossip);
+
+        Assert.EndsWith("|1", Assert.Single(AwaitRecorded("runs", 1)), StringComparison.Ordinal);
     }
 
     [Fact]

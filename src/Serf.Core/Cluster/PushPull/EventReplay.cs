@@ -121,7 +121,9 @@ internal sealed class EventReplay(
                 return;
             }
 
-            if (!stored.Return.TryDecide(digest, new FirstPeer(clusterTime, ListsThisNode(view), _hasAnswered), now))
+            bool replays = (_firstExchange?.IgnoresOld ?? ignoresOld) == false;
+            FirstPeer peer = new(clusterTime, ListsThisNode(view), _hasAnswered, replays);
+            if (!stored.Return.TryDecide(digest, peer, now))
             {
                 _firstExchange ??= (clusterTime, ignoresOld);
                 return;
@@ -151,7 +153,7 @@ internal sealed class EventReplay(
         bool isNewcomer = isFirst && eventState.MissedFrom is null && !HasPast;
         if (isNewcomer)
         {
-            Arrive(view, clusterTime, ignoresOld, now);
+            Arrive(view, digest, ignoresOld, now);
         }
 
         if (isFirst && stored is not null)
@@ -205,16 +207,13 @@ internal sealed class EventReplay(
     }
 
     /// <summary>A node without a past in this cluster decides with which event it begins.</summary>
-    private void Arrive(in SerfPushPullView view, ulong clusterTime, bool? ignoresOld, Instant now)
+    private void Arrive(in SerfPushPullView view, StoreDigest? digest, bool? ignoresOld, Instant now)
     {
-        (ulong joinedAt, bool? skipsOld) = _firstExchange ?? (clusterTime, ignoresOld);
+        (ulong joinedAt, bool? skipsOld) = _firstExchange ?? (LamportClock.Believed(view.EventTime), ignoresOld);
         bool replays = !(skipsOld ?? !node.Options.ReplaysOnJoin);
-        if (replays)
-        {
-            WarnOfShortReplay(joinedAt);
-        }
-
-        eventState.TimeMin = Math.Max(eventState.TimeMin, UserEventState.ArrivalTime(joinedAt, replays));
+        ulong from = UserEventState.ArrivalTime(joinedAt, replays);
+        stored?.Replay.OnReplay(Math.Max(from, EarliestOf(view, digest)), joinedAt);
+        eventState.TimeMin = Math.Max(eventState.TimeMin, from);
         eventState.EmptyBefore = eventState.TimeMin;
         eventState.NewSince = ListsThisNode(view) ? 0 : eventState.TimeMin;
         node.Snapshot?.RecordArrival(Math.Max(eventState.TimeMin, 1) - 1, now);
@@ -232,18 +231,6 @@ internal sealed class EventReplay(
         eventState.TimeMin = Math.Max(eventState.TimeMin, time);
         stored!.Writer.Arrive(Math.Max(eventState.TimeMin, 1));
         node.Snapshot?.RecordArrival(Math.Max(eventState.TimeMin, 1) - 1, now);
-    }
-
-    // A default store keeps the node's event clock from an earlier cluster, as the original does with a snapshot.
-    private void WarnOfShortReplay(ulong clusterTime)
-    {
-        if (node.HasDefaultStore && eventState.TimeMin > 1 && clusterTime > 1)
-        {
-            node.Log.Write(
-                LogLevel.Warn,
-                $"serf: The replay leaves out the events before Lamport time {eventState.TimeMin}, which this node had "
-                + "reached before its start. To replay all, start the agent with -replay and no snapshot");
-        }
     }
 
     // As in the original, a leave resets the snapshot's event time, and a replay then includes known events.
@@ -422,6 +409,18 @@ internal sealed class EventReplay(
         }
 
         return count;
+    }
+
+    /// <returns>The earliest time at which the peer's state or store may have an event.</returns>
+    private static ulong EarliestOf(in SerfPushPullView view, StoreDigest? digest)
+    {
+        ulong earliest = EarliestIn(view.Events);
+        if (digest is { TimeMax: > 0 } && digest.TimeMax >= digest.Floor)
+        {
+            return Math.Min(earliest, digest.Floor);
+        }
+
+        return earliest;
     }
 
     /// <returns>The earliest time with an event.</returns>

@@ -70,7 +70,9 @@ internal sealed class StoredDelivery
         Server = new EventServer(node, Writer, Unsent, members, peers);
         SegmentRecovery missing = new(node, Writer, CatchUp, members, peers);
         Provisional = new ProvisionalEvents(node, eventState, Writer, Unsent, members, _sender, SendCopy);
-        Return = new ClusterReturn(node, store.Store, eventState, Writer, Unsent, members, peers);
+        DigestRequests requests = new(node, eventState, peers);
+        Replay = new ReplayCheck(eventState, requests);
+        Return = new ClusterReturn(node, store.Store, eventState, Writer, Unsent, members, peers, requests, Replay);
         Search = new StoreSearch(node, eventState, Writer, CatchUp, members);
         Parts = [Writer, Fetcher, _gapRecovery, CatchUp, missing, Unsent, Provisional, Return, Search];
     }
@@ -87,6 +89,8 @@ internal sealed class StoredDelivery
     public CatchUp CatchUp { get; }
 
     public ClusterReturn Return { get; }
+
+    public ReplayCheck Replay { get; }
 
     public StoreSearch Search { get; }
 

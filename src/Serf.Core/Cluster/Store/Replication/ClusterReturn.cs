@@ -17,7 +17,7 @@ namespace Serf.Cluster.Store.Replication;
 /// <param name="store">Read here for the last time, before it is handed over.</param>
 internal sealed class ClusterReturn(
     NodeContext node, EventStore store, UserEventState eventState, StoreWriter writer, UnsentEvents unsent,
-    IMemberView members, PeerClient peers)
+    IMemberView members, PeerClient peers, DigestRequests requests, ReplayCheck replay)
     : NodePart(node)
 {
     // Two for each member: one of its name and address, and one of its address alone.
@@ -40,7 +40,6 @@ internal sealed class ClusterReturn(
     private readonly bool _isDisplaced = store.IsDisplaced;
     private readonly ulong _joining = store.Joining;
     private readonly bool _hasPastEvents = store.HasPast || store.End > 0;
-    private readonly DigestRequests _requests = new(node, eventState, peers);
     private uint[] _peers = [.. store.Peers];
 
     // An agent of 1.24 has last met the cluster with this store, as its configured one, and has dropped the peers.
@@ -127,10 +126,10 @@ internal sealed class ClusterReturn(
             // The jobs would be lost, and a member with a store may still show that they belong here.
             if (isFirst && digest is null && MayShareLineage())
             {
-                _requests.Begin();
+                requests.Begin();
             }
 
-            if (_requests.ArePending && digest is null)
+            if (requests.ArePending && digest is null)
             {
                 return false;
             }
@@ -144,7 +143,8 @@ internal sealed class ClusterReturn(
         }
         else if (writer.HasPast && (_isStale || _remembered.Value.HasRunWithoutStore))
         {
-            Skip(peer.EventTime);
+            // A client that asks for a replay accepts that events run again.
+            Skip(UserEventState.ArrivalTime(peer.EventTime, replays: peer.IsAskedToReplay && _isSentElsewhere));
         }
         else if (_snapshotEnd > 0)
         {
@@ -305,10 +305,10 @@ internal sealed class ClusterReturn(
         return last.Major < FirstMajor;
     }
 
-    private void Skip(ulong clusterTime)
+    private void Skip(ulong until)
     {
         eventState.LastStay = null;
-        eventState.TimeMin = Math.Max(eventState.TimeMin, clusterTime);
+        eventState.TimeMin = Math.Max(eventState.TimeMin, until);
         writer.Arrive(Math.Max(eventState.TimeMin, 1));
         Node.Log.Write(
             LogLevel.Info,
@@ -319,6 +319,7 @@ internal sealed class ClusterReturn(
     {
         eventState.LastStay = null;
         eventState.HasPast = false;
+        replay.OnStoreHides(_startTime);
         eventState.TimeMin = Math.Max(eventState.TimeMin, _startTime);
         _peers = [];
         writer.LeaveCluster(_startPosition, _startTime);
@@ -356,4 +357,5 @@ internal sealed class ClusterReturn(
 /// <param name="EventTime">Its event clock.</param>
 /// <param name="ListsThisNode">It has known this node's name before.</param>
 /// <param name="HasDialled">It has begun the exchange.</param>
-internal readonly record struct FirstPeer(ulong EventTime, bool ListsThisNode, bool HasDialled);
+/// <param name="IsAskedToReplay">This node joins it, and wants its recent events.</param>
+internal readonly record struct FirstPeer(ulong EventTime, bool ListsThisNode, bool HasDialled, bool IsAskedToReplay);

@@ -1,3 +1,4 @@
+using System;
 using Serf.Cluster.Gossip;
 using Serf.Primitives;
 
@@ -13,6 +14,8 @@ internal sealed class DigestRequests(NodeContext node, UserEventState eventState
     private const int LastCountMax = 3;
 
     private int _openCount;
+    private bool _isRunning;
+    private Action<Instant>? _onEnded;
 
     /// <summary>An exchange without a digest must not decide yet.</summary>
     public bool ArePending { get; private set; }
@@ -20,12 +23,26 @@ internal sealed class DigestRequests(NodeContext node, UserEventState eventState
     public void Begin()
     {
         ArePending = true;
-        node.Later(Send);
+        _isRunning = true;
+        node.Later(at => Send(CountMax, at));
     }
 
-    private void Send(Instant now)
+    /// <summary>Runs the action when all requests are answered or have failed; at once if there are none.</summary>
+    public void RunAfter(Action<Instant> action, Instant now)
     {
-        _openCount = peers.CompareWithSome(CountMax, isWhole: true, now, (_, at) =>
+        if (_isRunning)
+        {
+            _onEnded += action;
+        }
+        else
+        {
+            action(now);
+        }
+    }
+
+    private void Send(int countMax, Instant now)
+    {
+        _openCount = peers.CompareWithSome(countMax, isWhole: true, now, (_, at) =>
         {
             _openCount--;
             EndIfAnswered(at);
@@ -41,10 +58,16 @@ internal sealed class DigestRequests(NodeContext node, UserEventState eventState
         }
 
         // If no member has sent a digest, the next exchange decides without one.
+        bool wasFirstRound = ArePending;
         ArePending = false;
-        if (!eventState.IsContacted)
+        if (wasFirstRound && !eventState.IsContacted)
         {
-            peers.CompareWithSome(LastCountMax, isWhole: true, now, static (_, _) => { });
+            Send(LastCountMax, now);
+            return;
         }
+
+        _isRunning = false;
+        _onEnded?.Invoke(now);
+        _onEnded = null;
     }
 }
