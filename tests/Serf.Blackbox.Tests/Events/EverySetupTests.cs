@@ -128,6 +128,13 @@ public sealed class EverySetupTests : BlackboxTest
         Run(a, "query", "-timeout=1ms", "load");
         Run(a, "event", "deploy", "v2");
 
+        // Gossip also goes to a member that has just failed, so one that is back at once is not down for the query.
+        Eventually.True(
+            "the query is no longer gossiped",
+            Eventually.Patience,
+            () => a.Run("info").Contains("query_queue = 0\n", StringComparison.Ordinal),
+            () => a.Run("info"));
+
         string[] join = _setup == Setup.Plain ? [$"-join={a.Gossip}"] : [];
         Launch("b", b.Address, [Records("user,query", "b"), .. join]);
 
