@@ -189,16 +189,20 @@ public sealed class DefaultStoreTests : BlackboxTest
     }
 
     [Theory]
-    [InlineData(true, true)]
+    [InlineData(true, false)]
     [InlineData(false, true)]
     [InlineData(false, false)]
-    public void A_join_fails_if_its_replay_in_another_cluster_would_be_short(bool firstHasStore, bool secondHasStore)
+    public void A_join_fails_if_its_replay_in_another_cluster_would_be_short(bool hasStore, bool hasMemberWithStore)
     {
         Agent laptop = Start("laptop", "-join=" + Start("staging").Gossip);
         laptop.Run("event", "-coalesce=false", "item", "trial");
         Stop(laptop);
-        Agent server = Start("a", firstHasStore ? [] : ["-event-store=off"]);
-        Start("b", ["-join=" + server.Gossip, .. secondHasStore ? [] : new[] { "-event-store=off" }]);
+        Agent server = Start("a", hasStore ? [] : ["-event-store=off"]);
+        if (hasMemberWithStore)
+        {
+            Start("b", "-join=" + server.Gossip);
+        }
+
         server.Run("event", "-coalesce=false", "item", "1");
         server.Run("event", "-coalesce=false", "item", "2");
         laptop = Restart(laptop);
@@ -207,6 +211,7 @@ public sealed class DefaultStoreTests : BlackboxTest
 
         Assert.Equal(1, join.ExitCode);
         Assert.Contains("cannot replay the events before Lamport time 2,", join.Error, StringComparison.Ordinal);
+        Assert.Equal(join.Error, laptop.Cli("join", "-replay", server.Gossip).Error);
         Stop(laptop);
         Restart(laptop, "-replay", "-event-handler=user=" + Recorder("runs")).Run("join", "-replay", server.Gossip);
         AwaitRecorded("runs", 2);

@@ -121,6 +121,7 @@ internal sealed class EventReplay(
                 return;
             }
 
+            stored.Replay.OnPeerEvents(EarliestOf(view, digest));
             bool replays = (_firstExchange?.IgnoresOld ?? ignoresOld) == false;
             FirstPeer peer = new(clusterTime, ListsThisNode(view), _hasAnswered, replays);
             if (!stored.Return.TryDecide(digest, peer, now))
@@ -153,7 +154,7 @@ internal sealed class EventReplay(
         bool isNewcomer = isFirst && eventState.MissedFrom is null && !HasPast;
         if (isNewcomer)
         {
-            Arrive(view, digest, ignoresOld, now);
+            Arrive(view, clusterTime, ignoresOld, now);
         }
 
         if (isFirst && stored is not null)
@@ -207,12 +208,12 @@ internal sealed class EventReplay(
     }
 
     /// <summary>A node without a past in this cluster decides with which event it begins.</summary>
-    private void Arrive(in SerfPushPullView view, StoreDigest? digest, bool? ignoresOld, Instant now)
+    private void Arrive(in SerfPushPullView view, ulong clusterTime, bool? ignoresOld, Instant now)
     {
-        (ulong joinedAt, bool? skipsOld) = _firstExchange ?? (LamportClock.Believed(view.EventTime), ignoresOld);
+        (ulong joinedAt, bool? skipsOld) = _firstExchange ?? (clusterTime, ignoresOld);
         bool replays = !(skipsOld ?? !node.Options.ReplaysOnJoin);
         ulong from = UserEventState.ArrivalTime(joinedAt, replays);
-        stored?.Replay.OnReplay(Math.Max(from, EarliestOf(view, digest)), joinedAt);
+        stored?.Replay.OnArrival(from, joinedAt);
         eventState.TimeMin = Math.Max(eventState.TimeMin, from);
         eventState.EmptyBefore = eventState.TimeMin;
         eventState.NewSince = ListsThisNode(view) ? 0 : eventState.TimeMin;

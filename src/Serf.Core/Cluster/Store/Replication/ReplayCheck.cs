@@ -11,7 +11,11 @@ internal sealed class ReplayCheck(UserEventState eventState, DigestRequests requ
 {
     private ulong _hiddenFrom;
     private ulong _hiddenUntil;
-    private bool _isShort;
+    private ulong _earliest = ulong.MaxValue;
+    private bool _hasLeftOut;
+
+    /// <summary>The replay has left out events, and they are still among the recent ones.</summary>
+    public bool IsShort => _hasLeftOut && eventState.PeerFloor < _hiddenUntil;
 
     /// <summary>Call this before the cutoff is raised. What a snapshot leaves out, the original does too.</summary>
     public void OnStoreHides(ulong until)
@@ -20,9 +24,12 @@ internal sealed class ReplayCheck(UserEventState eventState, DigestRequests requ
         _hiddenUntil = until;
     }
 
-    /// <summary>The cluster has events to replay from the first time, and before the second.</summary>
-    public void OnReplay(ulong from, ulong until) =>
-        _isShort = Math.Max(from, _hiddenFrom) < Math.Min(until, _hiddenUntil);
+    /// <summary>Call this for each exchange until the store has decided. A later one may have fewer events.</summary>
+    public void OnPeerEvents(ulong earliest) => _earliest = Math.Min(_earliest, earliest);
+
+    /// <summary>The node wants the cluster's events from the first time, and before the second.</summary>
+    public void OnArrival(ulong from, ulong until) =>
+        _hasLeftOut = Math.Max(Math.Max(from, _earliest), _hiddenFrom) < Math.Min(until, _hiddenUntil);
 
     /// <returns>The end of a join, which waits until the store has decided.</returns>
     public CallCompleted Guard(CallCompleted onCompleted) => (error, count, now) =>
@@ -40,7 +47,7 @@ internal sealed class ReplayCheck(UserEventState eventState, DigestRequests requ
             return "the members have stopped answering before the replay. Join again";
         }
 
-        if (_isShort)
+        if (_hasLeftOut)
         {
             return $"the node has joined, but cannot replay the events before Lamport time {_hiddenUntil}, which its "
                 + "event store had reached outside this cluster. Start the agent with -replay and no snapshot";
