@@ -218,6 +218,20 @@ public sealed class DefaultStoreTests : BlackboxTest
         Assert.Equal(["1", "2"], PayloadsOf("item"));
     }
 
+    [Theory]
+    [InlineData("-replay=false", 1)]
+    [InlineData("-replay=true", 0)]
+    public void A_replay_after_a_restart_fails_if_the_first_join_has_skipped_events(string firstJoin, int exitCode)
+    {
+        Agent server = Start("a");
+        server.Run("event", "-coalesce=false", "item", "1");
+        Agent node = Start("b");
+        node.Run("join", firstJoin, server.Gossip);
+        Stop(node);
+
+        Assert.Equal(exitCode, Restart(node).Cli("join", "-replay", server.Gossip).ExitCode);
+    }
+
     [Fact]
     public void A_replay_in_another_cluster_without_events_succeeds()
     {

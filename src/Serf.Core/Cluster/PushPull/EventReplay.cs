@@ -129,6 +129,11 @@ internal sealed class EventReplay(
                 _firstExchange ??= (clusterTime, ignoresOld);
                 return;
             }
+
+            if (replays)
+            {
+                stored.Replay.OnReplay(_firstExchange?.ClusterTime ?? clusterTime);
+            }
         }
 
         // The peer may be about to forget a past that it does not share with this node.
@@ -212,9 +217,7 @@ internal sealed class EventReplay(
     {
         (ulong joinedAt, bool? skipsOld) = _firstExchange ?? (clusterTime, ignoresOld);
         bool replays = !(skipsOld ?? !node.Options.ReplaysOnJoin);
-        ulong from = UserEventState.ArrivalTime(joinedAt, replays);
-        stored?.Replay.OnArrival(from, joinedAt);
-        eventState.TimeMin = Math.Max(eventState.TimeMin, from);
+        eventState.TimeMin = Math.Max(eventState.TimeMin, UserEventState.ArrivalTime(joinedAt, replays));
         eventState.EmptyBefore = eventState.TimeMin;
         eventState.NewSince = ListsThisNode(view) ? 0 : eventState.TimeMin;
         node.Snapshot?.RecordArrival(Math.Max(eventState.TimeMin, 1) - 1, now);
@@ -416,9 +419,9 @@ internal sealed class EventReplay(
     private static ulong EarliestOf(in SerfPushPullView view, StoreDigest? digest)
     {
         ulong earliest = EarliestIn(view.Events);
-        if (digest is { TimeMax: > 0 } && digest.TimeMax >= digest.Floor)
+        if (digest is { TimeMax: > 0 } && digest.TimeMax >= digest.WholeFrom)
         {
-            return Math.Min(earliest, digest.Floor);
+            return Math.Min(earliest, digest.WholeFrom);
         }
 
         return earliest;

@@ -71,7 +71,7 @@ internal sealed class StoredDelivery
         SegmentRecovery missing = new(node, Writer, CatchUp, members, peers);
         Provisional = new ProvisionalEvents(node, eventState, Writer, Unsent, members, _sender, SendCopy);
         DigestRequests requests = new(node, eventState, peers);
-        Replay = new ReplayCheck(eventState, requests);
+        Replay = new ReplayCheck(eventState, requests, store.Store.Since);
         Return = new ClusterReturn(node, store.Store, eventState, Writer, Unsent, members, peers, requests, Replay);
         Search = new StoreSearch(node, eventState, Writer, CatchUp, members);
         Parts = [Writer, Fetcher, _gapRecovery, CatchUp, missing, Unsent, Provisional, Return, Search];

@@ -319,8 +319,8 @@ internal sealed class ClusterReturn(
     {
         eventState.LastStay = null;
         eventState.HasPast = false;
-        replay.OnStoreHides(_startTime);
         eventState.TimeMin = Math.Max(eventState.TimeMin, _startTime);
+        replay.OnMoved(eventState.TimeMin);
         _peers = [];
         writer.LeaveCluster(_startPosition, _startTime);
         unsent.SkipEarlierAgents(_startPosition);
