@@ -1,5 +1,4 @@
 using System;
-using Serf.Primitives;
 
 namespace Serf.Cluster.Store.Replication;
 
