@@ -49,8 +49,7 @@ public sealed class RpcDisconnectTests : BlackboxTest
             : new IPEndPoint(IPAddress.Parse(agent.Address), Agent.RpcPort);
         Wave(endPoint, random, RoundCount / 8);
 
-        // The store may open one more of its files meanwhile.
-        int fileCount = Settled(agent) + 1;
+        int fileCount = Settled(agent);
         long size = agent.Process.ResidentSize;
 
         Wave(endPoint, random, RoundCount);
@@ -58,8 +57,8 @@ public sealed class RpcDisconnectTests : BlackboxTest
         Eventually.True(
             "descriptors are given back",
             _patience,
-            () => agent.Process.OpenFileCount <= fileCount,
-            () => $"seed {seed}: {fileCount} before, {agent.Process.OpenFileCount} after\n{agent.Process.Describe()}");
+            () => DescriptorCount(agent) <= fileCount,
+            () => $"seed {seed}: {fileCount} before, {DescriptorCount(agent)} after\n{agent.Process.Describe()}");
         Assert.InRange(agent.Process.ResidentSize, 0, size + (64 << 20));
         agent.Process.WaitForOutput("Received event: user-event: e");
         AssertServes(endPoint);
@@ -157,13 +156,17 @@ public sealed class RpcDisconnectTests : BlackboxTest
         Assert.Fail("the agent reads without end what it cannot answer");
     }
 
+    // The store opens its files when it first needs them, so they do not count.
+    private static int DescriptorCount(Agent agent) => new DirectoryInfo($"/proc/{agent.Process.Id}/fd").GetFileSystemInfos()
+        .Count(static entry => entry.LinkTarget is { } target && !target.StartsWith(StateHome.Current, StringComparison.Ordinal));
+
     // The number of descriptors that stay. Those of clients are closed soon after the clients.
     private static int Settled(Agent agent)
     {
         int least = int.MaxValue;
         Eventually.True("clients are gone", _patience, () =>
         {
-            int count = agent.Process.OpenFileCount;
+            int count = DescriptorCount(agent);
             bool isStable = count >= least;
             least = Math.Min(least, count);
             return isStable && count == least;

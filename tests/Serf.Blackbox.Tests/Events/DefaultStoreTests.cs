@@ -215,7 +215,9 @@ public sealed class DefaultStoreTests : BlackboxTest
         Stop(laptop);
         Restart(laptop, "-replay", "-event-handler=user=" + Recorder("runs")).Run("join", "-replay", server.Gossip);
         AwaitRecorded("runs", 2);
-        Assert.Equal(["1", "2"], PayloadsOf("item"));
+
+        // An agent without a store runs events as they arrive.
+        Assert.Equal(["1", "2"], PayloadsOf("item").Order(StringComparer.Ordinal));
     }
 
     [Theory]
