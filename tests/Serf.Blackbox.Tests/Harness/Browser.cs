@@ -101,7 +101,7 @@ public sealed class Browser : IDisposable
         Eventually.True(
             $"'{text}' in {selector}",
             _patience,
-            () => Text(selector).Contains(text, StringComparison.Ordinal),
+            () => Shows(selector, text),
             () => $"{Text()}\n{string.Join('\n', Surprises)}");
     }
 
@@ -161,6 +161,19 @@ public sealed class Browser : IDisposable
     private static string WithoutMarks(string text) => text
         .Replace("\u2068", string.Empty, StringComparison.Ordinal)
         .Replace("\u2069", string.Empty, StringComparison.Ordinal);
+
+    private bool Shows(string selector, string text)
+    {
+        try
+        {
+            return Text(selector).Contains(text, StringComparison.Ordinal);
+        }
+        catch (InvalidOperationException error) when (error.Message.Contains("target navigated", StringComparison.Ordinal))
+        {
+            // The page is loading again, as after signing out.
+            return false;
+        }
+    }
 
     // A script could also use what is hidden, but a person could not.
     private void Use(string selector, string statements)
