@@ -221,17 +221,67 @@ public sealed class DefaultStoreTests : BlackboxTest
     }
 
     [Theory]
-    [InlineData("-replay=false", 1)]
-    [InlineData("-replay=true", 0)]
-    public void A_replay_after_a_restart_fails_if_the_first_join_has_skipped_events(string firstJoin, int exitCode)
+    [InlineData("-replay=false")]
+    [InlineData("-replay=true")]
+    public void A_replay_after_a_restart_fails_if_the_node_has_skipped_or_handled_events(string firstJoin)
     {
         Agent server = Start("a");
         server.Run("event", "-coalesce=false", "item", "1");
-        Agent node = Start("b");
+        Agent node = Start("b", "-event-handler=user:ready=" + Recorder("ready"));
         node.Run("join", firstJoin, server.Gossip);
+        server.Run("event", "-coalesce=false", "ready");
+        AwaitRecorded("ready", 1);
         Stop(node);
+        node = Restart(node);
 
-        Assert.Equal(exitCode, Restart(node).Cli("join", "-replay", server.Gossip).ExitCode);
+        CliResult join = node.Cli("join", "-replay", server.Gossip);
+
+        Assert.Equal(1, join.ExitCode);
+        Assert.Contains("cannot replay the events before Lamport time 3,", join.Error, StringComparison.Ordinal);
+        Assert.Equal(0, node.Cli("join", server.Gossip).ExitCode);
+    }
+
+    [Fact]
+    public void A_replay_after_a_restart_fails_if_a_member_has_reconnected_first()
+    {
+        Agent server = Start("a");
+        Agent node = Start("b", "-join=" + server.Gossip);
+        node.Run("event", "-coalesce=false", "item", "1");
+        Stop(node);
+        node = Restart(node);
+        server.Run("join", node.Gossip);
+
+        CliResult join = node.Cli("join", "-replay", server.Gossip);
+
+        Assert.Contains("cannot replay the events before Lamport time 2,", join.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_replay_after_a_leave_fails_with_a_new_store_too()
+    {
+        Agent server = Start("a");
+        string snapshot = "-snapshot=" + PathOf("snapshot");
+        Agent node = Start("b", "-join=" + server.Gossip, snapshot, "-event-store=off");
+        node.Run("event", "-coalesce=false", "item", "1");
+        Stop(node);
+        server.Run("event", "-coalesce=false", "item", "2");
+
+        CliResult join = Restart(node, snapshot).Cli("join", "-replay", server.Gossip);
+
+        Assert.Contains("cannot replay the events before Lamport time 2,", join.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_replay_after_a_restart_succeeds_if_the_node_has_missed_all_events()
+    {
+        Agent server = Start("a");
+        Agent node = Start("b", "-join=" + server.Gossip);
+        Stop(node);
+        server.Run("event", "-coalesce=false", "item", "1");
+
+        Restart(node, "-event-handler=user=" + Recorder("runs")).Run("join", "-replay", server.Gossip);
+
+        Assert.EndsWith("|1", Assert.Single(AwaitRecorded("runs", 1)), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -254,8 +304,10 @@ public sealed class DefaultStoreTests : BlackboxTest
         Stop(Keep(new Agent(Binaries.Peer, "b", node.Address, ["-join=" + sender.Gossip])).Started());
         sender.Run("event", "-coalesce=false", "item", "1");
 
-        Restart(node, "-event-handler=user=" + Recorder("runs")).Run("join", "-replay", sender.Gossip);
+        CliResult join = Restart(node, "-event-handler=user=" + Recorder("runs")).Cli("join", "-replay", sender.Gossip);
 
+        // The store already has the first event.
+        Assert.Contains("cannot replay the events before Lamport time 2,", join.Error, StringComparison.Ordinal);
         Assert.EndsWith("|1", Assert.Single(AwaitRecorded("runs", 1)), StringComparison.Ordinal);
     }
 

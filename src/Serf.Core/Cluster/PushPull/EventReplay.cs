@@ -122,15 +122,16 @@ internal sealed class EventReplay(
             }
 
             stored.Replay.OnPeerEvents(EarliestOf(view, digest));
-            bool replays = (_firstExchange?.IgnoresOld ?? ignoresOld) == false;
-            FirstPeer peer = new(clusterTime, ListsThisNode(view), _hasAnswered, replays);
+            bool? skipsOld = _firstExchange?.IgnoresOld ?? ignoresOld;
+            FirstPeer peer = new(clusterTime, ListsThisNode(view), _hasAnswered, IsAskedToReplay: skipsOld == false);
             if (!stored.Return.TryDecide(digest, peer, now))
             {
                 _firstExchange ??= (clusterTime, ignoresOld);
                 return;
             }
 
-            if (replays)
+            // A peer that reconnects may be faster than the join that a client asks for.
+            if (skipsOld != true)
             {
                 stored.Replay.OnReplay(_firstExchange?.ClusterTime ?? clusterTime);
             }
@@ -144,6 +145,17 @@ internal sealed class EventReplay(
 
         Merge(view, digest, ignoresOld, isInside, now);
         stored?.Search.Record(digest, now);
+    }
+
+    // A new default store takes from the peer's store only what the snapshot shows as missed.
+    private void CheckReplayOfReturn(in SerfPushPullView view, StoreDigest? digest, ulong clusterTime)
+    {
+        if (node.HasDefaultStore && !HasPast && eventState.MissedFrom is { } from && from >= digest?.WholeFrom)
+        {
+            stored!.Replay.OnPeerEvents(EarliestOf(view, digest));
+            stored.Replay.OnReturned(from);
+            stored.Replay.OnReplay(clusterTime);
+        }
     }
 
     private void Merge(in SerfPushPullView view, StoreDigest? digest, bool? ignoresOld, bool isInside, Instant now)
@@ -160,6 +172,11 @@ internal sealed class EventReplay(
         if (isNewcomer)
         {
             Arrive(view, clusterTime, ignoresOld, now);
+        }
+
+        if (isFirst && ignoresOld == false)
+        {
+            CheckReplayOfReturn(view, digest, clusterTime);
         }
 
         if (isFirst && stored is not null)

@@ -52,7 +52,7 @@ internal sealed class ClusterReturn(
     private bool _isRejoining;
 
     // A client has asked for a join before the configured addresses have answered.
-    private bool _isSentElsewhere;
+    private bool _isJoinRequested;
 
     // What the first peer has remembered of this node; null before that. Later ones may have heard of this agent.
     private (bool IsListed, bool HasRunWithoutStore)? _remembered;
@@ -85,12 +85,12 @@ internal sealed class ClusterReturn(
     /// <param name="isRequested">A client has named the targets, not the configuration.</param>
     public void OnJoin(IReadOnlyList<JoinTarget> targets, bool isRequested)
     {
-        if (!IsOpen || (_isSentElsewhere && !isRequested))
+        if (!IsOpen || (_isJoinRequested && !isRequested))
         {
             return;
         }
 
-        _isSentElsewhere = isRequested;
+        _isJoinRequested = isRequested;
         _recordedTargets.Clear();
         foreach (JoinTarget target in targets)
         {
@@ -144,15 +144,21 @@ internal sealed class ClusterReturn(
         else if (writer.HasPast && (_isStale || _remembered.Value.HasRunWithoutStore))
         {
             // A client that asks for a replay accepts that events run again.
-            Skip(UserEventState.ArrivalTime(peer.EventTime, replays: peer.IsAskedToReplay && _isSentElsewhere));
+            Skip(UserEventState.ArrivalTime(peer.EventTime, replays: peer.IsAskedToReplay && _isJoinRequested));
         }
         else if (_snapshotEnd > 0)
         {
             writer.Arrive(eventState.TimeMin);
         }
 
+        // A store of another lineage has other events, even at the same times.
+        if (writer.HasPast && (sharesLineage || digest is null))
+        {
+            replay.OnReturned(_startTime);
+        }
+
         // The configured addresses may lead to the cluster that the node has just left.
-        ulong joining = _isSentElsewhere ? 0 : JoinHash;
+        ulong joining = _isJoinRequested ? 0 : JoinHash;
         if (joining != _joining)
         {
             writer.Run(opened => opened.SetJoining(joining));
@@ -228,7 +234,7 @@ internal sealed class ClusterReturn(
         }
 
         // Nobody has sent the node elsewhere. Its cluster may have been replaced meanwhile, member by member.
-        if (WasJoining && !(_isSentElsewhere && HasOwnCluster(digest)))
+        if (WasJoining && !(_isJoinRequested && HasOwnCluster(digest)))
         {
             return true;
         }

@@ -3,8 +3,8 @@ using System;
 namespace Serf.Cluster.Store.Replication;
 
 /// <summary>
-/// Fails a join with a replay that cannot be whole. A default store takes no event from before the node's first join,
-/// and in another cluster none from before the time that it has reached.
+/// Fails a join with a replay that cannot be whole. A default store runs no event again, and takes none from before the
+/// node's first join. In another cluster, it takes none from before the time that it has reached.
 /// </summary>
 /// <param name="since">See <see cref="EventStore.Since"/>.</param>
 internal sealed class ReplayCheck(UserEventState eventState, DigestRequests requests, ulong since)
@@ -17,8 +17,8 @@ internal sealed class ReplayCheck(UserEventState eventState, DigestRequests requ
     /// <summary>The original does not replay the events before this time either.</summary>
     public ulong SnapshotEnd { get; set; }
 
-    /// <summary>The replay has left out events, and they are still among the recent ones.</summary>
-    public bool IsShort => _hasLeftOut && eventState.PeerFloor < _cutoff;
+    /// <summary>The node has met nobody yet, or has left out events that are still among the recent ones.</summary>
+    public bool MayBeShort => !eventState.IsContacted || (_hasLeftOut && eventState.PeerFloor < _cutoff);
 
     public void OnMoved(ulong cutoff)
     {
@@ -29,7 +29,17 @@ internal sealed class ReplayCheck(UserEventState eventState, DigestRequests requ
     /// <summary>Call this for each exchange until the store has decided. A later one may have fewer events.</summary>
     public void OnPeerEvents(ulong earliest) => _earliest = Math.Min(_earliest, earliest);
 
-    /// <summary>The store has decided, in a join with a replay.</summary>
+    /// <summary>The node is back in its cluster, and runs none of the events before this time again.</summary>
+    public void OnReturned(ulong missedFrom)
+    {
+        // The original repeats them only if no snapshot has an event time. A snapshot may lag behind the store.
+        if (SnapshotEnd <= 1)
+        {
+            _cutoff = Math.Max(_cutoff, missedFrom);
+        }
+    }
+
+    /// <summary>The store has decided, in an exchange that does not skip old events.</summary>
     public void OnReplay(ulong clusterTime)
     {
         ulong wanted = Math.Max(UserEventState.ArrivalTime(clusterTime, replays: true), SnapshotEnd);
@@ -61,8 +71,9 @@ internal sealed class ReplayCheck(UserEventState eventState, DigestRequests requ
 
         if (_hasLeftOut)
         {
-            return $"the node has joined, but cannot replay the events before Lamport time {_cutoff}, where its "
-                + "event store begins. Start the agent with -replay and no snapshot";
+            return $"the node has joined, but cannot replay the events before Lamport time {_cutoff}, which its "
+                + "event store has passed. To run them, start the agent with -replay and no snapshot, and repeat this "
+                + "join. For missed events alone, use -replay for neither";
         }
 
         return null;
