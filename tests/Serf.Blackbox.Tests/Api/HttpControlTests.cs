@@ -42,7 +42,11 @@ public sealed class HttpControlTests : BlackboxTest
         Assert.Equal(404, port.Get("/v1/events/99-0000000000000001?wait=1h").Status);
 
         using HttpPort other = new(b.Address);
-        Assert.Equal(["event", "run"], Kinds(other.Get("/v1/history?name=deploy&node=a").Body).Order());
+        Assert.Single(Kinds(other.Get("/v1/history?name=deploy&node=a").Body), "run");
+
+        // Without a store, b does not learn the sender of an event that a state exchange has brought.
+        HttpPort knowsSender = hasStore ? other : port;
+        Assert.Equal(["event", "run"], Kinds(knowsSender.Get("/v1/history?name=deploy&node=a").Body).Order());
         Eventually.True(
             "both runs are in the history", _patience,
             () => Kinds(other.Get("/v1/history?name=deploy&node=b").Body) is ["run", "run"]);
