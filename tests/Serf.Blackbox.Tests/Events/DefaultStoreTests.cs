@@ -220,15 +220,26 @@ public sealed class DefaultStoreTests : BlackboxTest
         Assert.Equal(["1", "2"], PayloadsOf("item").Order(StringComparer.Ordinal));
     }
 
-    [Theory]
-    [InlineData("-replay=false")]
-    [InlineData("-replay=true")]
-    public void A_replay_after_a_restart_fails_if_the_node_has_skipped_or_handled_events(string firstJoin)
+    [Fact]
+    public void A_replay_after_a_restart_fails_if_the_first_join_has_skipped_events()
+    {
+        Agent server = Start("a");
+        server.Run("event", "-coalesce=false", "item", "1");
+        Agent node = Start("b", "-join=" + server.Gossip);
+        Stop(node);
+
+        CliResult join = Restart(node).Cli("join", "-replay", server.Gossip);
+
+        Assert.Contains("cannot replay the events before Lamport time 2,", join.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_replay_after_a_restart_fails_if_the_node_has_handled_events()
     {
         Agent server = Start("a");
         server.Run("event", "-coalesce=false", "item", "1");
         Agent node = Start("b", "-event-handler=user:ready=" + Recorder("ready"));
-        node.Run("join", firstJoin, server.Gossip);
+        node.Run("join", "-replay", server.Gossip);
         server.Run("event", "-coalesce=false", "ready");
         AwaitRecorded("ready", 1);
         Stop(node);
