@@ -35,7 +35,7 @@ namespace Serf.Fuzz.Targets;
 /// named <c>q</c>.
 /// </summary>
 internal sealed class NodeFixture
-    : ISwimEffects, ISerfEffects, IEntropy, IQuerySink, ILog, IStoreRunner, IJobHandler, IHostClock, IKeptHost
+    : ISwimEffects, global::Serf.Cluster.Once.IOnceHost, global::Serf.Cluster.Results.IResultHost, IEntropy, IQuerySink, ILog, IStoreRunner, IJobHandler, IHostClock, IKeptHost
 {
     /// <summary>The number of different layers.</summary>
     public const int LayersCount = 32;

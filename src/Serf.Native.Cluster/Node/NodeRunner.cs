@@ -22,7 +22,7 @@ namespace Serf.Native.Node;
 /// One node without its sockets. It passes what the core delivers to the feed. Node thread only. The host calls
 /// <see cref="Advance"/> after each batch of work, and ends the node once it <see cref="HasStopped"/>.
 /// </summary>
-internal sealed class NodeRunner : ISerfEffects
+internal sealed class NodeRunner : global::Serf.Cluster.Once.IOnceHost, global::Serf.Cluster.Results.IResultHost
 {
     // A handler is canceled when its query is certainly over, so that the cancellation is never reported as a failure.
     private static readonly TimeSpan _queryMargin = TimeSpan.FromMilliseconds(100);

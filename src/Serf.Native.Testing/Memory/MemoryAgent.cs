@@ -21,7 +21,7 @@ namespace Serf.Native.Memory;
 /// One run of an agent with an event store, whose only handlers are its clients. It connects the core's node, store,
 /// scheduler and RPC sessions as the program does. World thread only.
 /// </summary>
-internal sealed class MemoryAgent : IMemoryProcess, ISerfEffects, IKeptHost
+internal sealed class MemoryAgent : IMemoryProcess, global::Serf.Cluster.Once.IOnceHost, global::Serf.Cluster.Results.IResultHost, IKeptHost
 {
     private readonly MemoryWorld _world;
     private readonly MemoryStore _store;
@@ -76,7 +76,7 @@ internal sealed class MemoryAgent : IMemoryProcess, ISerfEffects, IKeptHost
 
     IFileHost? ISerfEffects.FileHost => field ??= new MemoryFiles(Host);
 
-    IHandlerResultStore? ISerfEffects.Runs => _handlers.Link.Results;
+    IHandlerResultStore? IResultHost.Runs => _handlers.Link.Results;
 
     public void Start(Instant now)
     {

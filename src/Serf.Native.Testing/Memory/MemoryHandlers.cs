@@ -34,7 +34,8 @@ internal sealed class MemoryHandlers
     public MemoryHandlers(MemoryHost host, SerfNode node, MemoryStore store)
     {
         (_host, _node, _store) = (host, node, store);
-        Scheduler = new HandlerScheduler(this, this, Limits.HandlerQueueDepthMax) { StoredEnd = store.Events.End };
+        Scheduler = DeployRules.NewScheduler(this, this, Limits.HandlerQueueDepthMax);
+        Scheduler.StoredEnd = store.Events.End;
         Scheduler.Table.Checkpoints = host.Machine.Checkpoints;
         Runs = new ClientRuns(this, this);
         SignatureGate gate = new(

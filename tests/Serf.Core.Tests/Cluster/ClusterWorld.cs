@@ -115,7 +115,7 @@ internal sealed class ClusterWorld(ulong seed)
 }
 
 /// <summary>One node of the world, which records everything that is reported to it.</summary>
-internal sealed class SerfHost : WorldHost, ISerfEffects, IStoreRunner
+internal sealed class SerfHost : WorldHost, global::Serf.Cluster.Once.IOnceHost, global::Serf.Cluster.Results.IResultHost, IStoreRunner
 {
     private long _lastCall;
 

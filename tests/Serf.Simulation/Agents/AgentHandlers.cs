@@ -34,13 +34,11 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
         _inbox = Lane.ToThread(World, agent.Host);
         _background = Lane.ToDisk(World, agent.Host);
         _workQueue = new WatchedWorkQueue(agent);
-        _scheduler = new HandlerScheduler(this, this, queueDepthMax: 64, this)
-        {
-            ProcessCountMax = Machine.ProcessCountMax,
-            StoredEnd = _end,
-            Retries = Machine.Retries,
-            Gate = agent.Gate,
-        };
+        _scheduler = DeployRules.NewScheduler(this, this, queueDepthMax: 64, this);
+        _scheduler.ProcessCountMax = Machine.ProcessCountMax;
+        _scheduler.StoredEnd = _end;
+        _scheduler.Retries = Machine.Retries;
+        _scheduler.Gate = agent.Gate;
         _scheduler.Table.HasDefaultStore = Machine.HasDefaultStore;
         _scheduler.Table.Checkpoints = agent.Store is null ? null : Machine.Checkpoints;
         Processes = new AgentProcesses(agent, _scheduler);
@@ -152,7 +150,7 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
     void ICommandHost.Stop(CommandRun run, string failure) => Processes.Stop(run, failure);
 
     // The copying of files takes time, in which the command may expire or be stopped.
-    void ICommandHost.MakeDirectory(EventId id, List<GrantedFile> files, Action<string, string?> onCompleted)
+    void IRunDirectories.MakeDirectory(EventId id, List<GrantedFile> files, Action<string, string?> onCompleted)
     {
         _directoryCount++;
         double seconds = Machine.CopySeconds
@@ -164,9 +162,9 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
         }));
     }
 
-    void ICommandHost.RemoveDirectory(string path) => _directoryCount--;
+    void IRunDirectories.RemoveDirectory(string path) => _directoryCount--;
 
-    void ICommandHost.SyncDisks(Action<string?> onSynced)
+    void IRunDirectories.SyncDisks(Action<string?> onSynced)
     {
         List<SimRun> written = Machine.Runs.FindAll(static run => run.HasSucceeded && run.Agent.Boot == run.Machine.Boot);
         double secondsMax = World.Chaos.IsOn && World.Random.Below(3) == 0 ? 4 : 0.3;

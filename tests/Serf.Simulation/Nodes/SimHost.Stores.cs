@@ -23,15 +23,15 @@ internal sealed partial class SimHost
 
     long ISerfEffects.WallTime => _agent?.WallTime ?? Store?.WallTime ?? SimStore.TimeOf(_world.Now);
 
-    VoteStore? ISerfEffects.Votes => _agent?.Votes;
+    VoteStore? IOnceHost.Votes => _agent?.Votes;
 
     IFileHost? ISerfEffects.FileHost => _agent?.FileHost;
 
     SignatureGate? ISerfEffects.Gate => _agent?.Gate;
 
-    IHandlerResultStore? ISerfEffects.Runs => _agent?.Results;
+    IHandlerResultStore? IResultHost.Runs => _agent?.Results;
 
-    IOutputStore? ISerfEffects.Outputs => _agent?.Machine.Outputs;
+    IOutputStore? IResultHost.Outputs => _agent?.Machine.Outputs;
 
     /// <summary>Sends an event whose result comes when it is on disk.</summary>
     public void BeginUserEvent(ByteString name, byte[] payload, bool coalesce, Action<string?> ended) => Enter(() =>

@@ -16,7 +16,7 @@ using Serf.Wire.Messages;
 namespace Serf.Simulation.Nodes;
 
 /// <summary>One life of one node: from a start to a crash or the end of a leave.</summary>
-internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
+internal sealed partial class SimHost : ISwimEffects, global::Serf.Cluster.Once.IOnceHost, global::Serf.Cluster.Results.IResultHost, ILog
 {
     // Packets that a socket's receive buffer holds while the process does not run.
     private const int BacklogPacketCountMax = 256;

@@ -82,7 +82,7 @@ internal sealed partial class HandlerLoop : ICommandHost
     void ICommandHost.Stop(CommandRun run, string failure) =>
         _guarded.Find(process => process.Script == run)?.Expire(Environment.TickCount64, failure);
 
-    void ICommandHost.MakeDirectory(EventId id, List<GrantedFile> files, Action<string, string?> onCompleted)
+    void IRunDirectories.MakeDirectory(EventId id, List<GrantedFile> files, Action<string, string?> onCompleted)
     {
         if (Directories is null)
         {
@@ -94,7 +94,7 @@ internal sealed partial class HandlerLoop : ICommandHost
         }
     }
 
-    void ICommandHost.RemoveDirectory(string path)
+    void IRunDirectories.RemoveDirectory(string path)
     {
         if (path.Length > 0)
         {
@@ -106,7 +106,7 @@ internal sealed partial class HandlerLoop : ICommandHost
 
     bool ICommandHost.HasDirectory(string path) => Libc.TryStat(path, out _);
 
-    void ICommandHost.SyncDisks(Action<string?> onSynced)
+    void IRunDirectories.SyncDisks(Action<string?> onSynced)
     {
         _syncThread ??= new DiskWorker("sync");
         _sync ??= new FileSystemSync(

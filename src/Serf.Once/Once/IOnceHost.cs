@@ -1,0 +1,20 @@
+namespace Serf.Cluster.Once;
+
+internal interface IOnceHost : ISerfEffects
+{
+    VoteStore? Votes => null;
+
+    OnceResults? OnceResults => null;
+
+    IDataIdentity? ISerfEffects.Identity => Votes;
+}
+
+internal static class OnceHosts
+{
+    extension(ISerfEffects effects)
+    {
+        public VoteStore? Votes => (effects as IOnceHost)?.Votes;
+
+        public OnceResults? OnceResults => (effects as IOnceHost)?.OnceResults;
+    }
+}
