@@ -3,8 +3,8 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Store.Format;
-using Serf.Cluster.WorkQueue;
 using Serf.Fuzz.Engine;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 
 namespace Serf.Fuzz.Targets;

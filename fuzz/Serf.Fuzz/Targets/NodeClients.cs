@@ -1,9 +1,9 @@
 using System;
 using Serf.Cluster;
-using Serf.Cluster.Once;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Fuzz.Engine;
+using Serf.Once;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 

@@ -3,9 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
-using Serf.Cluster.Once;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
 using Serf.Cluster.Snapshot;
@@ -13,8 +11,10 @@ using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Repair;
 using Serf.Cluster.Store.Replication;
-using Serf.Cluster.WorkQueue;
+using Serf.Deploys.Kept;
 using Serf.Fuzz.Engine;
+using Serf.Jobs.WorkQueue;
+using Serf.Once;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
@@ -35,7 +35,7 @@ namespace Serf.Fuzz.Targets;
 /// named <c>q</c>.
 /// </summary>
 internal sealed class NodeFixture
-    : ISwimEffects, global::Serf.Cluster.Once.IOnceHost, global::Serf.Cluster.Results.IResultHost, IEntropy, IQuerySink, ILog, IStoreRunner, IJobHandler, IHostClock, IKeptHost
+    : ISwimEffects, IOnceHost, IResultHost, IEntropy, IQuerySink, ILog, IStoreRunner, IJobHandler, IHostClock, IKeptHost
 {
     /// <summary>The number of different layers.</summary>
     public const int LayersCount = 32;

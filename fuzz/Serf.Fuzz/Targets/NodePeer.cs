@@ -1,7 +1,7 @@
 using System;
 using Serf.Cluster.Store.Replication;
-using Serf.Cluster.WorkQueue;
 using Serf.Fuzz.Engine;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Wire.Codec;
 using Serf.Wire.Crypto;

@@ -1,7 +1,7 @@
 using System;
 using Serf.Cluster.Gossip;
-using Serf.Cluster.Once;
 using Serf.Cluster.Results;
+using Serf.Once;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 

@@ -2,9 +2,9 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text.Json;
-using Serf.Cluster.WorkQueue;
 using Serf.Core.Tests.Vectors;
 using Serf.Fuzz.Engine;
+using Serf.Jobs.WorkQueue;
 using Serf.Wire.Messages;
 
 namespace Serf.Fuzz.Targets;

@@ -1,10 +1,10 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster.Handlers.Records;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Cluster.Persistence;
+using Serf.Deploys.Kept;
+using Serf.Deploys.Records;
 using Serf.Fuzz.Engine;
 using Serf.Hosts;
 using Serf.Primitives;

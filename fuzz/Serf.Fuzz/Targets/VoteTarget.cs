@@ -1,8 +1,8 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Once;
 using Serf.Cluster.Persistence;
 using Serf.Fuzz.Engine;
+using Serf.Once;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Simulation.Stores;

@@ -5,7 +5,7 @@ using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
-namespace Serf.Cluster.Kept;
+namespace Serf.Cluster.Files;
 
 /// <summary>
 /// Chooses the nodes that hold copies of files (<c>docs/protocol/kept.md#files</c>). Each node decides alone, by

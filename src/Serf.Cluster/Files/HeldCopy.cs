@@ -1,8 +1,7 @@
 using System;
-using Serf.Cluster.Files;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Kept;
+namespace Serf.Cluster.Files;
 
 /// <summary>A holder's attempts to fetch the files with one ID, and the pauses between them.</summary>
 internal sealed class HeldCopy(NodeContext node, FileExchange files, ByteString id)

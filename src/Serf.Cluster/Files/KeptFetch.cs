@@ -1,8 +1,7 @@
 using System;
-using Serf.Cluster.Files;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Kept;
+namespace Serf.Cluster.Files;
 
 /// <summary>Fetches the files of a record or a job without running it, one time after another.</summary>
 internal sealed class KeptFetch(NodeContext node, FileExchange files)

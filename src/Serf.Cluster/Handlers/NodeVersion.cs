@@ -1,5 +1,3 @@
-using System.Collections.Generic;
-using System.Linq;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Handlers;

@@ -1,7 +1,7 @@
 using System;
 using System.Text;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.History;
 
 internal static class ShortText
 {

@@ -1,6 +1,6 @@
 using System;
 using Serf.Cluster.Members;
-using Serf.Cluster.Once;
+using Serf.Once;
 using Serf.Primitives;
 
 namespace Serf.Cluster;

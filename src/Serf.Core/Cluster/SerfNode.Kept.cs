@@ -2,13 +2,14 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
-using Serf.Cluster.Handlers.Records;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store.Replication;
-using Serf.Cluster.Turns;
+using Serf.Deploys.Kept;
+using Serf.Deploys.Records;
+using Serf.Deploys.Turns;
+using Serf.Jobs.Copies;
 using Serf.Primitives;
 
 namespace Serf.Cluster;

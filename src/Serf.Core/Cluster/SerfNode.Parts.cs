@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Members;
 using Serf.Cluster.Store;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 
 namespace Serf.Cluster;

@@ -1,8 +1,8 @@
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
+using Serf.Deploys.Kept;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;

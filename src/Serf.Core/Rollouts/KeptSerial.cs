@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster.Handlers.Records;
+using Serf.Deploys.Records;
 
 namespace Serf.Rollouts;
 

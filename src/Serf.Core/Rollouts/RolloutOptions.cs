@@ -1,9 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Cluster.Handlers.Records;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
+using Serf.Deploys.Kept;
+using Serf.Deploys.Records;
 using Serf.Primitives;
 
 namespace Serf.Rollouts;

@@ -2,10 +2,10 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
+using Serf.Deploys.Kept;
+using Serf.Deploys.Records;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 

@@ -1,8 +1,8 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Cluster.Kept;
-using Serf.Cluster.Turns;
+using Serf.Deploys.Kept;
+using Serf.Deploys.Turns;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 

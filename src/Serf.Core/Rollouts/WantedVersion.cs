@@ -1,5 +1,5 @@
 using Serf.Cluster;
-using Serf.Cluster.Kept;
+using Serf.Deploys.Kept;
 
 namespace Serf.Rollouts;
 

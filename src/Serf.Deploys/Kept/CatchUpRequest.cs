@@ -1,7 +1,9 @@
 using System;
+using Serf.Cluster;
+using Serf.Cluster.Files;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Kept;
+namespace Serf.Deploys.Kept;
 
 /// <summary>How far a node's try to catch up with a name has come.</summary>
 internal enum CatchUpStage : byte

@@ -1,11 +1,12 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Members;
-using Serf.Cluster.Turns;
+using Serf.Deploys.Turns;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster.Kept;
+namespace Serf.Deploys.Kept;
 
 /// <summary>
 /// Waits until this node may leave service to catch up with a record (<c>docs/protocol/turns.md#rules</c>).

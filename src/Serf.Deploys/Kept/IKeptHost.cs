@@ -1,6 +1,6 @@
 using Serf.Primitives;
 
-namespace Serf.Cluster.Kept;
+namespace Serf.Deploys.Kept;
 
 /// <summary>The program around <see cref="KeptEvents"/>. Calls are on the node's thread.</summary>
 internal interface IKeptHost

@@ -1,9 +1,11 @@
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.Turns;
+using Serf.Deploys.Runs;
+using Serf.Deploys.Turns;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Kept;
+namespace Serf.Deploys.Kept;
 
 /// <summary>What this node installs at the moment, and what it had before.</summary>
 internal sealed class Installations

@@ -1,13 +1,14 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Wire.Messages;
 
-namespace Serf.Cluster.Kept;
+namespace Serf.Deploys.Kept;
 
 /// <summary>
 /// Decides which files of kept versions this node holds, and fetches them, so that they outlive the nodes that run them

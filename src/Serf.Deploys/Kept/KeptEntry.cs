@@ -2,11 +2,12 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
-using Serf.Cluster.Handlers;
+using Serf.Cluster;
+using Serf.Deploys.Runs;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
-namespace Serf.Cluster.Kept;
+namespace Serf.Deploys.Kept;
 
 /// <summary>What a node knows about one kept name.</summary>
 internal sealed class KeptEntry(ByteString name)

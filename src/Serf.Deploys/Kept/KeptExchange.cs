@@ -1,12 +1,13 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Swim.PushPull;
 using Serf.Wire.Messages;
 
-namespace Serf.Cluster.Kept;
+namespace Serf.Deploys.Kept;
 
 /// <summary>Fetches the tables of members (<c>docs/protocol/kept.md#comparing-tables</c>).</summary>
 /// <param name="mayHaveStore">False for a member that is known to have no event store.</param>

@@ -1,9 +1,10 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Kept;
+namespace Serf.Deploys.Kept;
 
 /// <summary>Which version of a kept name one member has.</summary>
 /// <param name="State">One of the constants.</param>

@@ -1,14 +1,16 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.Turns;
+using Serf.Deploys.Runs;
+using Serf.Deploys.Turns;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
 
-namespace Serf.Cluster.Kept;
+namespace Serf.Deploys.Kept;
 
 /// <summary>
 /// Compares this node's handlers with the table (<c>docs/protocol/kept.md#runs</c>). If one is behind, the node fetches

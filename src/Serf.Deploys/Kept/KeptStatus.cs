@@ -1,11 +1,12 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
-namespace Serf.Cluster.Kept;
+namespace Serf.Deploys.Kept;
 
 /// <summary>A version that an agent remembers.</summary>
 /// <param name="Record">The record, or the attempt of a version that was never kept.</param>

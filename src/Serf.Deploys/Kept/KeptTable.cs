@@ -1,10 +1,11 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.Persistence;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Kept;
+namespace Serf.Deploys.Kept;
 
 /// <summary>The records of kept events, and their file (<c>docs/protocol/kept.md#table</c>).</summary>
 internal sealed class KeptTable

@@ -4,7 +4,7 @@ using System.Linq;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
-namespace Serf.Cluster.Kept;
+namespace Serf.Deploys.Kept;
 
 /// <summary>
 /// Collects the tags with which a node shows its versions, and fits them beside its other tags

@@ -1,9 +1,10 @@
 using System;
 using System.Buffers.Text;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Primitives.Text;
 
-namespace Serf.Cluster.Kept;
+namespace Serf.Deploys.Kept;
 
 /// <summary>The forms of a label on a node whose tags lack room (<c>docs/protocol/kept.md#tags</c>).</summary>
 internal static class ShortLabel

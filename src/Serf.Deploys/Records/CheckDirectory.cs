@@ -1,9 +1,12 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Files;
+using Serf.Cluster.Handlers;
+using Serf.Deploys.Runs;
 using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster.Handlers.Records;
+namespace Serf.Deploys.Records;
 
 /// <summary>
 /// The working directory of a check. That of a deploy is the command's own. Where that is gone, as after a reboot, it

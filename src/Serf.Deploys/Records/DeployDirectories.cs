@@ -1,8 +1,11 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Deploys.Runs;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Handlers.Records;
+namespace Serf.Deploys.Records;
 
 /// <summary>
 /// Owns the directories that the commands of deploys have left, at most one for each name. A check may need what its

@@ -1,9 +1,12 @@
 using System;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
+using Serf.Deploys.Runs;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Handlers.Records;
+namespace Serf.Deploys.Records;
 
 /// <summary>
 /// Takes one unchecked run to its verdict: it waits for the return, and then repeats the check until that passes

@@ -1,7 +1,9 @@
 using System;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 
-namespace Serf.Cluster.Handlers.Records;
+namespace Serf.Deploys.Records;
 
 /// <summary>The node, as <see cref="RunRecorder"/> needs it. Calls come on the handler thread.</summary>
 internal interface IRecordHost

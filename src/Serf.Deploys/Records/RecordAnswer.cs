@@ -1,9 +1,10 @@
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
-namespace Serf.Cluster.Handlers.Records;
+namespace Serf.Deploys.Records;
 
 /// <summary>A node's answer to a <see cref="RecordProbe"/>. It travels as the output of a result.</summary>
 /// <param name="Last">Null if the node has recorded no run for the name.</param>

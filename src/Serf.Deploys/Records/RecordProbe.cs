@@ -1,7 +1,9 @@
 using System;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Handlers.Records;
+namespace Serf.Deploys.Records;
 
 /// <summary>
 /// Asks the nodes for their <see cref="RecordAnswer"/> (<c>docs/protocol/rollouts.md#asking-for-records</c>). To

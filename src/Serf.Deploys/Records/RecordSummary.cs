@@ -1,9 +1,10 @@
 using System;
-using System.Text;
+using Serf.Cluster;
+using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
-namespace Serf.Cluster.Handlers.Records;
+namespace Serf.Deploys.Records;
 
 /// <summary>What the alarms need to know of one record (<c>docs/protocol/alarms.md#answers</c>).</summary>
 /// <param name="Key">See <see cref="RecordProbe.KeyOf"/>.</param>

@@ -1,11 +1,12 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.Persistence;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
-namespace Serf.Cluster.Handlers.Records;
+namespace Serf.Deploys.Records;
 
 /// <summary>The records of one node by name, and their file (<c>docs/protocol/rollouts.md#file</c>).</summary>
 internal sealed class RecordTable

@@ -1,6 +1,7 @@
 using System;
+using Serf.Cluster;
 
-namespace Serf.Cluster.Handlers.Records;
+namespace Serf.Deploys.Records;
 
 /// <summary>
 /// A <see cref="RunRecord"/> as its own node holds it. Every run of a handler changes one, so it is a value, and its

@@ -1,4 +1,4 @@
-namespace Serf.Cluster.Handlers.Records;
+namespace Serf.Deploys.Records;
 
 /// <summary>What a <see cref="RecordedRun"/> does, and so what a failure of its check means.</summary>
 /// <remarks>The file has only <see cref="RunRecord.IsUnchanged"/>, so the next agent knows the first two.</remarks>

@@ -1,7 +1,8 @@
+using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
-namespace Serf.Cluster.Handlers.Records;
+namespace Serf.Deploys.Records;
 
 /// <summary>What kind of event a <see cref="RunMark"/> stands for.</summary>
 internal enum RunOrigin : byte

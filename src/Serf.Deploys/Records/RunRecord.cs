@@ -2,7 +2,7 @@ using System;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
-namespace Serf.Cluster.Handlers.Records;
+namespace Serf.Deploys.Records;
 
 /// <summary>How far a recorded run has come.</summary>
 internal enum RecordState : byte

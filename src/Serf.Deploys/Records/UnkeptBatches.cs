@@ -1,11 +1,12 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Persistence;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
-namespace Serf.Cluster.Handlers.Records;
+namespace Serf.Deploys.Records;
 
 /// <summary>A batch of a version that has not been kept since.</summary>
 /// <param name="Time">Its Lamport time.</param>

@@ -1,14 +1,16 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Delivery;
-using Serf.Cluster.Handlers.Records;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
+using Serf.Deploys.Records;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
 
-namespace Serf.Cluster.Handlers;
+namespace Serf.Deploys.Runs;
 
 /// <summary>
 /// Runs the commands of <c>serf run</c> (<c>docs/protocol/run.md</c>), as far as <see cref="CommandAdmission"/>

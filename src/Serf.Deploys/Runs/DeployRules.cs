@@ -1,8 +1,10 @@
 using System;
-using Serf.Cluster.Handlers.Records;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.Signing;
+using Serf.Deploys.Records;
 
-namespace Serf.Cluster.Handlers;
+namespace Serf.Deploys.Runs;
 
 /// <summary>Adds commands, records and kept versions to a <see cref="HandlerScheduler"/>.</summary>
 internal sealed class DeployRules(HandlerTable table, IHandlerObserver observer, IHandlerHost host, ICommandHost? processes)

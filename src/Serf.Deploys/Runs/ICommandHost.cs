@@ -1,8 +1,6 @@
-using System;
-using System.Collections.Generic;
-using Serf.Cluster.Files;
+using Serf.Cluster.Handlers;
 
-namespace Serf.Cluster.Handlers;
+namespace Serf.Deploys.Runs;
 
 /// <summary>The processes and directories of <see cref="CommandRunner"/>.</summary>
 internal interface ICommandHost : IRunDirectories

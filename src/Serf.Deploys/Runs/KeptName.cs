@@ -1,6 +1,8 @@
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Handlers;
+namespace Serf.Deploys.Runs;
 
 /// <summary>What the table of kept events tells the handler thread about a name.</summary>
 /// <param name="Latest">The serial of its record or deletion; 0 for none.</param>

@@ -1,11 +1,13 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster.Handlers.Records;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Deploys.Records;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Handlers;
+namespace Serf.Deploys.Runs;
 
 /// <summary>
 /// Applies <see cref="VersionRules"/> to the runs of handlers and deploys, and tells the table of kept events each

@@ -1,8 +1,10 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Handlers;
+namespace Serf.Deploys.Runs;
 
 /// <summary>
 /// The migrations (<c>-before</c>) that run on this node, and those that wait for an earlier one of their name

@@ -1,9 +1,11 @@
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster.Handlers.Records;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Deploys.Records;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Handlers;
+namespace Serf.Deploys.Runs;
 
 internal static class RecordedVersions
 {

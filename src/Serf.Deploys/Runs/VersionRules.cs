@@ -1,7 +1,9 @@
 using System;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Handlers;
+namespace Serf.Deploys.Runs;
 
 /// <summary>What a node does with a version, and why.</summary>
 internal enum VersionDecision : byte

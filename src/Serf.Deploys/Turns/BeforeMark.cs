@@ -1,4 +1,6 @@
-namespace Serf.Cluster.Turns;
+using Serf.Cluster;
+
+namespace Serf.Deploys.Turns;
 
 /// <summary>
 /// Marks the node that runs a <c>-before</c> with a claim. The command may outlive its client, and the next deploy must

@@ -1,9 +1,10 @@
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Turns;
+namespace Serf.Deploys.Turns;
 
 /// <summary>The claims of this node's clients. Each ends with its connection, or when it is not renewed.</summary>
 internal sealed class ClientClaims(NodeContext node)

@@ -1,9 +1,10 @@
 using System.Collections.Generic;
-using Serf.Cluster.Handlers.Records;
+using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Deploys.Records;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Turns;
+namespace Serf.Deploys.Turns;
 
 /// <summary>A node's answer to <see cref="RecordProbe.Turns"/> (<c>docs/protocol/turns.md#answers</c>).</summary>
 /// <param name="Claims">Its own, and those of its clients. The last ones are left out if they do not fit.</param>

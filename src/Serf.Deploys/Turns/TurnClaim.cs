@@ -1,9 +1,10 @@
 using System;
+using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Wire.Messages;
 
-namespace Serf.Cluster.Turns;
+namespace Serf.Deploys.Turns;
 
 /// <summary>What a claim is for.</summary>
 internal enum TurnKind : byte

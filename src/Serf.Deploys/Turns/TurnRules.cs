@@ -1,6 +1,7 @@
 using System.Collections.Generic;
+using Serf.Cluster;
 
-namespace Serf.Cluster.Turns;
+namespace Serf.Deploys.Turns;
 
 /// <summary>
 /// Decides who waits for whom (<c>docs/protocol/turns.md#rules</c>). Whoever wants a turn first makes its claim active,

@@ -4,7 +4,7 @@ using System.Linq;
 using Serf.Cluster.History;
 using Serf.Primitives;
 
-namespace Serf.Cluster.Turns;
+namespace Serf.Deploys.Turns;
 
 /// <summary>The claims of all nodes, as one observer knows them from its rounds of questions.</summary>
 internal sealed class TurnSurvey

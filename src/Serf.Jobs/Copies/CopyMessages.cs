@@ -1,10 +1,11 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
-namespace Serf.Cluster.Kept;
+namespace Serf.Jobs.Copies;
 
 /// <summary>What a member says about the files of one job of a <see cref="CopyRequest"/>.</summary>
 internal enum CopyStatus : byte

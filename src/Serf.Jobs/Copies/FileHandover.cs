@@ -1,14 +1,15 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Swim.PushPull;
 
-namespace Serf.Cluster.Kept;
+namespace Serf.Jobs.Copies;
 
 /// <summary>
 /// Before a node leaves, has a member confirm a copy of the files of each job

@@ -1,14 +1,15 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster.Kept;
+namespace Serf.Jobs.Copies;
 
 /// <summary>
 /// Decides which files of jobs this node holds, and fetches them, so that they outlive their sender

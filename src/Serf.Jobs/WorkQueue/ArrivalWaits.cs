@@ -1,9 +1,10 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// Lets a client's change wait for jobs that another node has confirmed, and that this node's table still lacks.

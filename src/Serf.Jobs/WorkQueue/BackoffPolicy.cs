@@ -1,10 +1,11 @@
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// Decides which runs count for a <see cref="WorkerBackoff"/>, and which jobs need not wait for its pause

@@ -1,11 +1,12 @@
 using System;
 using System.Collections.Generic;
 using System.Runtime.InteropServices;
+using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// The jobs that need no further run: a grow-only set of tombstones with 8 bytes each, in blocks of Lamport

@@ -1,8 +1,9 @@
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>What a change has removed. That decides which failed members can defeat it.</summary>
 internal enum RemovalScope : byte

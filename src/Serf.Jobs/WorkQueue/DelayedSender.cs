@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Events;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
@@ -7,7 +8,7 @@ using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// Sends a job with a delay, if it can run at its time and no sooner (<c>docs/protocol/queue.md#sending</c>).

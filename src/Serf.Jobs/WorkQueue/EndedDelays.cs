@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster.Store.Format;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// The digests of the latest jobs that had a key and a delay, and have ended. The hash in a tombstone covers the

@@ -1,6 +1,7 @@
 using System;
+using Serf.Cluster;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>Holds <see cref="PackedEvent"/>s of one template. Bytes that it has never change.</summary>
 internal sealed class EventPage(EventTemplate template, int size)

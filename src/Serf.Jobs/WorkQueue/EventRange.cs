@@ -1,7 +1,8 @@
 using System;
+using Serf.Cluster;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>Events of one name in this node's event store that wait for a first worker.</summary>
 /// <param name="sender">

@@ -1,7 +1,8 @@
 using System;
+using Serf.Cluster;
 using Serf.Cluster.Signing;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>What similar jobs have in common. Their <see cref="PackedEvent"/>s hold only the differences.</summary>
 /// <param name="first">The event of the first such job.</param>

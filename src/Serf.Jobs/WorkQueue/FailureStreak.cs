@@ -2,7 +2,7 @@ using System;
 using Serf.Cluster.History;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// The failures of a queue's open jobs on all workers, since the last success of which this node has heard

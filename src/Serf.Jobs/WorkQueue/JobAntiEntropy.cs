@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Cluster.Store.Format;
@@ -7,7 +8,7 @@ using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// Anti-entropy for the job table: fetches the blocks in which a member's table differs

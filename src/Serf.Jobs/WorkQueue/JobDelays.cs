@@ -1,10 +1,11 @@
 using System;
+using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>Opens the delayed jobs that are due by the wall clock (<c>docs/protocol/queue.md#delays</c>).</summary>
 /// <param name="awaitsCluster">The node expects members, and has not met them yet.</param>

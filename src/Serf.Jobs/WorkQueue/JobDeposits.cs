@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Cluster.Store.Format;
@@ -11,7 +12,7 @@ using Serf.Swim.PushPull;
 using Serf.Wire.Framing;
 using Serf.Wire.Messages;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// Holds back the answer for a job that is not on this node's disk, until a member's store has it

@@ -1,9 +1,10 @@
 using System;
+using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// Tells which jobs this node leaves alone, because its clock may be wrong (<c>docs/protocol/queue.md#expiry</c>).

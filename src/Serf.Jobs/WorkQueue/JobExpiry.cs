@@ -1,9 +1,10 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>Ends the jobs that expire while they wait (<c>docs/protocol/queue.md#expiry</c>).</summary>
 internal sealed class JobExpiry(

@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster.Files;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>The jobs that have files: the delayed, the open and the failed ones.</summary>
 internal sealed class JobFiles

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Format;
@@ -8,7 +9,7 @@ using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// Writes the <see cref="JobTable"/> to an append-only file in the event store's directory, and compacts the

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Format;
@@ -7,7 +8,7 @@ using Serf.Cluster.Store.Repair;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// Fills a <see cref="JobTable"/> from the journal and the event store when the node is made.

@@ -1,10 +1,11 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>What a member makes of a <see cref="SenderMark"/>. The journal stores these numbers.</summary>
 internal enum MarkSupport : byte

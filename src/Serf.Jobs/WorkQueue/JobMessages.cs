@@ -1,12 +1,13 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>An update of one job. It has either a completion or a state.</summary>
 internal readonly record struct JobUpdate(EventId Id, JobCompletion? Completion, JobState? State)

@@ -1,9 +1,10 @@
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// Tells an operator why no worker runs a job, now or after a retry. It allows no run: each worker checks the job

@@ -1,11 +1,12 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.Store.Format;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// The events of one name in the <see cref="JobTable"/>. They are jobs if the name is declared as a queue.

@@ -1,8 +1,9 @@
 using System;
+using Serf.Cluster;
 using Serf.Cluster.Store.Format;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>The kinds of records in the journal (<c>docs/protocol/queue.md#journal</c>).</summary>
 internal enum JobRecordKind : byte

@@ -1,7 +1,8 @@
 using System;
+using Serf.Cluster;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>Opens the jobs whose pause before a retry is over (<c>docs/protocol/queue.md#long-pauses</c>).</summary>
 /// <param name="onDue">Runs for each job that has become open.</param>

@@ -1,8 +1,9 @@
 using System.Collections;
 using System.Collections.Generic;
 using System.Runtime.CompilerServices;
+using Serf.Cluster;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// Jobs in the order of their IDs, as a B+ tree of two levels. A job costs one reference, where a hash table or a

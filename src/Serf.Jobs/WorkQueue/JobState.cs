@@ -1,9 +1,10 @@
 using System;
+using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>The phases of one turn of a job, in their order.</summary>
 internal enum JobPhase : byte

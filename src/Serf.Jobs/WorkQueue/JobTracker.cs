@@ -1,7 +1,8 @@
+using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>How far a job has come that no more than one node has taken.</summary>
 /// <param name="Worker">Null until a node has taken it.</param>

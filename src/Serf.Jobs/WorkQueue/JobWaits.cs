@@ -1,11 +1,12 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// Tells an operator what the jobs of one queue wait for at one moment. It needs only the table and the hellos, so

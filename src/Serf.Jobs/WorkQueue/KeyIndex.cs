@@ -1,8 +1,9 @@
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// Finds the jobs of a <see cref="JobTable"/> that have a <see cref="KeyMark"/>, without their Lamport times

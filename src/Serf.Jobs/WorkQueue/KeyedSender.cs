@@ -1,11 +1,12 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Events;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>Asks the workers of a queue about a job that has ended. The answer is true if none still runs it.</summary>
 internal delegate void RunSurvey(EventId id, ByteString queue, Action<bool, Instant> onAnswered, Instant now);

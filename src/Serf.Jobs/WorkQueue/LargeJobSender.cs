@@ -1,10 +1,11 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Events;
 using Serf.Cluster.Files;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>Sends an order whose payload fits into its event.</summary>
 internal delegate void OrderSender(in EventOrder order, Action<EventReceipt, EventRejection?> onCompleted, Instant now);

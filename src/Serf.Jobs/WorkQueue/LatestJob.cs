@@ -1,6 +1,6 @@
 using System.Linq;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// Finds the job of a set whose state has the latest time, and among equals the oldest. The alarms ask at each scrape,

@@ -1,11 +1,12 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// A message of the work queue (<c>docs/protocol/queue.md#messages</c>). Each begins with the name of the

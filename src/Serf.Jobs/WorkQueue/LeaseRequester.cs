@@ -1,11 +1,12 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Delivery;
 using Serf.Cluster.Members;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// Gets jobs for the free handlers of this node (<c>docs/protocol/queue.md</c>). It asks the sender of a

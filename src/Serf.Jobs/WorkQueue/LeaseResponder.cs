@@ -1,8 +1,9 @@
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>Answers the requests of members, and of this node itself, about who may run a job.</summary>
 internal sealed class LeaseResponder(

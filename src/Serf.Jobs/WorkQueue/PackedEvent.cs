@@ -1,8 +1,9 @@
 using System;
+using Serf.Cluster;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>When a job has arrived.</summary>
 /// <param name="AcceptedAt">When a node first accepted the event, in milliseconds since 1970.</param>

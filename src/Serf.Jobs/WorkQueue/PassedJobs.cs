@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// The ranges of a queue in which a worker has found no job to ask for (<c>docs/protocol/queue.md#cost</c>). A free

@@ -1,7 +1,8 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>What a node knows about a queue, for its alarms.</summary>
 internal sealed record QueueCondition(QueueSummary Summary)

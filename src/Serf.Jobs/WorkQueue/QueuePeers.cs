@@ -1,12 +1,13 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Swim.Membership;
 using Serf.Swim.PushPull;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>A member that knows the messages of the work queue. It may be this node.</summary>
 internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant metAt)

@@ -1,7 +1,8 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// The jobs that this node has chosen for a member's last credits. A repeated request must get the same ones, or the

@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// When the jobs of a queue end their <see cref="JobState.BackoffSeconds"/>. It goes by the monotonic clock, so that no

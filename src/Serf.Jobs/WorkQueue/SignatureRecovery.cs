@@ -1,9 +1,10 @@
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store.Pipeline;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// Records at a start the signatures that a crash may have lost after their jobs were stored

@@ -1,9 +1,10 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Replication;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>Tells a full event store which of its jobs have finished.</summary>
 internal sealed class TombstoneSnapshot : FinishedJobs

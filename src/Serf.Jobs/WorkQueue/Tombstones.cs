@@ -3,7 +3,7 @@ using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>Some tombstones of one block, as they are written. They never change, so any thread may use them.</summary>
 /// <param name="haveSucceeded">False says nothing about how the jobs have ended.</param>

@@ -1,6 +1,7 @@
+using Serf.Cluster;
 using Serf.Cluster.Signing;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// Keeps an unsigned job from the workers that would refuse it, while a member has opened its name. A worker may

@@ -1,6 +1,6 @@
 using System;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>What a node tells of its waiting events, so that a newer store can see whether it lacks some.</summary>
 /// <param name="FirstTime">The Lamport time of the oldest; without meaning if there are none.</param>

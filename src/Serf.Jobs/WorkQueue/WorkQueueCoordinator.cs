@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.Delivery;
 using Serf.Cluster.Events;
 using Serf.Cluster.Files;
@@ -15,7 +16,7 @@ using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
 using Serf.Wire.Messages;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>Sizes of the tables of the work queue. All are empty when no job is open.</summary>
 internal readonly record struct WorkQueueSizes(int Open, int Held, int Rounds, int Leases);

@@ -1,7 +1,7 @@
 using System;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// How long the jobs of a queue may wait without a worker before that is a fault, and not a restart

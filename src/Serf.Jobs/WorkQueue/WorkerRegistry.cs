@@ -2,11 +2,12 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Runtime.InteropServices;
+using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// Knows the handlers of all members, and tells them this node's (<c>docs/protocol/queue.md#hello</c>). A

@@ -5,9 +5,9 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using Serf.Cluster;
 using Serf.Cluster.Members;
-using Serf.Cluster.Once;
 using Serf.Cluster.Queries;
 using Serf.Hosts;
+using Serf.Once;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 

@@ -3,8 +3,8 @@ using System.Collections.Generic;
 using System.Threading;
 using System.Threading.Tasks;
 using Serf.Cluster;
-using Serf.Cluster.Once;
 using Serf.Cluster.Queries;
+using Serf.Once;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 

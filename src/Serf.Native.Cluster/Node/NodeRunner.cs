@@ -3,12 +3,12 @@ using System.Buffers.Binary;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Members;
-using Serf.Cluster.Once;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Hosts;
 using Serf.Native.Front;
+using Serf.Once;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
@@ -22,7 +22,7 @@ namespace Serf.Native.Node;
 /// One node without its sockets. It passes what the core delivers to the feed. Node thread only. The host calls
 /// <see cref="Advance"/> after each batch of work, and ends the node once it <see cref="HasStopped"/>.
 /// </summary>
-internal sealed class NodeRunner : global::Serf.Cluster.Once.IOnceHost, global::Serf.Cluster.Results.IResultHost
+internal sealed class NodeRunner : IOnceHost, IResultHost
 {
     // A handler is canceled when its query is certainly over, so that the cancellation is never reported as a failure.
     private static readonly TimeSpan _queryMargin = TimeSpan.FromMilliseconds(100);

@@ -4,12 +4,13 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.History;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
+using Serf.Deploys.Kept;
 using Serf.Hosts;
 using Serf.Native.Front;
 using Serf.Native.Node;
+using Serf.Once;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Server;
@@ -21,7 +22,7 @@ namespace Serf.Native.Memory;
 /// One run of an agent with an event store, whose only handlers are its clients. It connects the core's node, store,
 /// scheduler and RPC sessions as the program does. World thread only.
 /// </summary>
-internal sealed class MemoryAgent : IMemoryProcess, global::Serf.Cluster.Once.IOnceHost, global::Serf.Cluster.Results.IResultHost, IKeptHost
+internal sealed class MemoryAgent : IMemoryProcess, IOnceHost, IResultHost, IKeptHost
 {
     private readonly MemoryWorld _world;
     private readonly MemoryStore _store;

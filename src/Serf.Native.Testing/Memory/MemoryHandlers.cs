@@ -10,6 +10,7 @@ using Serf.Cluster.Persistence;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store.Pipeline;
+using Serf.Deploys.Runs;
 using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;

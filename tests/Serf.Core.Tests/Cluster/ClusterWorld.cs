@@ -17,6 +17,7 @@ using Serf.Cluster.Store.Repair;
 using Serf.Core.Tests.Cluster.Store;
 using Serf.Core.Tests.Swim;
 using Serf.Core.Tests.Wire.Crypto;
+using Serf.Once;
 using Serf.Primitives;
 using Serf.Simulation.Stores;
 using Serf.Swim;
@@ -115,7 +116,7 @@ internal sealed class ClusterWorld(ulong seed)
 }
 
 /// <summary>One node of the world, which records everything that is reported to it.</summary>
-internal sealed class SerfHost : WorldHost, global::Serf.Cluster.Once.IOnceHost, global::Serf.Cluster.Results.IResultHost, IStoreRunner
+internal sealed class SerfHost : WorldHost, IOnceHost, IResultHost, IStoreRunner
 {
     private long _lastCall;
 

@@ -2,12 +2,12 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
-using Serf.Cluster.Turns;
+using Serf.Deploys.Kept;
+using Serf.Deploys.Records;
+using Serf.Deploys.Turns;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 

@@ -1,7 +1,7 @@
 using System;
 using Serf.Cluster;
-using Serf.Cluster.Handlers.Records;
 using Serf.Core.Tests.Cluster.Persistence;
+using Serf.Deploys.Records;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 using Xunit;

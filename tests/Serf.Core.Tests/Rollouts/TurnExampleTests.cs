@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Cluster.Turns;
+using Serf.Deploys.Turns;
 using Serf.Primitives;
 using Xunit;
 

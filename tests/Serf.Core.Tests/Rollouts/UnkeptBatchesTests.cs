@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Cluster.Handlers.Records;
+using Serf.Deploys.Records;
 using Serf.Primitives;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using System;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Simulation.Jobs;
 using Serf.Wire.Framing;
 using Serf.Wire.Messages;

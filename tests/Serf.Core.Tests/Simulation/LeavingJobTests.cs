@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Jobs;
 using Xunit;

@@ -7,6 +7,7 @@ using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Results;
 using Serf.Cluster.Store.Pipeline;
+using Serf.Deploys.Runs;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Simulation.Handlers;

@@ -1,6 +1,6 @@
 using System;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Nodes;
 using Serf.Swim.PushPull;

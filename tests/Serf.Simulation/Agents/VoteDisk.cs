@@ -1,6 +1,6 @@
 using System;
-using Serf.Cluster.Once;
 using Serf.Cluster.Persistence;
+using Serf.Once;
 using Serf.Simulation.Nodes;
 using Serf.Simulation.Reports;
 

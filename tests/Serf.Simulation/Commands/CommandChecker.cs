@@ -6,6 +6,7 @@ using Serf.Cluster.Delivery;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
+using Serf.Deploys.Runs;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;
 using Serf.Simulation.Rollouts;

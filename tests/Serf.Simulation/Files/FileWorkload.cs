@@ -4,7 +4,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Signing;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 

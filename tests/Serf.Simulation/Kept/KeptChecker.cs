@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster.Kept;
+using Serf.Cluster.Files;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation.Agents;

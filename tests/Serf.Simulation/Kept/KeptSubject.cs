@@ -1,9 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
+using Serf.Deploys.Kept;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 

@@ -2,12 +2,12 @@ using System;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.History;
-using Serf.Cluster.Once;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
+using Serf.Once;
 using Serf.Primitives;
 using Serf.Simulation.Stores;
 

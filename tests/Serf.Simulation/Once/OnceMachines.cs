@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Cluster.Once;
+using Serf.Once;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Network;

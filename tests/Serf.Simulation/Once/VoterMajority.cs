@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster.Once;
+using Serf.Once;
 
 namespace Serf.Simulation.Once;
 

@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Results;
-using Serf.Cluster.Turns;
+using Serf.Deploys.Turns;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Simulation.Agents;

@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
+using Serf.Deploys.Kept;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Health;

@@ -1,6 +1,6 @@
 using System.Collections.Generic;
-using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
+using Serf.Deploys.Records;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

@@ -1,8 +1,8 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.History;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Persistence;
+using Serf.Deploys.Kept;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

@@ -1,4 +1,4 @@
-using Serf.Cluster.Handlers.Records;
+using Serf.Deploys.Records;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Health;

@@ -1,9 +1,9 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
 using Serf.Cluster.Persistence;
+using Serf.Deploys.Records;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Health;

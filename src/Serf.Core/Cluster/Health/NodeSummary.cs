@@ -1,8 +1,8 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
-using Serf.Cluster.Once;
+using Serf.Deploys.Records;
+using Serf.Once;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

@@ -1,5 +1,5 @@
 using System.Collections.Generic;
-using Serf.Cluster.Once;
+using Serf.Once;
 
 namespace Serf.Cluster.Health;
 

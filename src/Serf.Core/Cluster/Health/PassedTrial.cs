@@ -1,5 +1,5 @@
 using System;
-using Serf.Cluster.Kept;
+using Serf.Deploys.Kept;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

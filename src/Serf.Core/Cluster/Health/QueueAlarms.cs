@@ -1,6 +1,6 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives.Text;
 
 namespace Serf.Cluster.Health;

@@ -1,11 +1,11 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
-using Serf.Cluster.Kept;
-using Serf.Cluster.Once;
-using Serf.Cluster.WorkQueue;
+using Serf.Deploys.Kept;
+using Serf.Deploys.Records;
+using Serf.Jobs.WorkQueue;
+using Serf.Once;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

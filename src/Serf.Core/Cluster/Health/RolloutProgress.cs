@@ -1,5 +1,5 @@
 using System;
-using Serf.Cluster.Handlers.Records;
+using Serf.Deploys.Records;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 

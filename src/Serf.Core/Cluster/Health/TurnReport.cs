@@ -1,6 +1,6 @@
 using System.Collections.Generic;
-using Serf.Cluster.Kept;
-using Serf.Cluster.Turns;
+using Serf.Deploys.Kept;
+using Serf.Deploys.Turns;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Health;

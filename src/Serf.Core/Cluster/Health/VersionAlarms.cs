@@ -1,10 +1,10 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster.Handlers.Records;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
-using Serf.Cluster.Turns;
+using Serf.Deploys.Kept;
+using Serf.Deploys.Records;
+using Serf.Deploys.Turns;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

@@ -2,12 +2,13 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
+using Serf.Deploys.Records;
+using Serf.Deploys.Runs;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 

@@ -1,10 +1,11 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
+using Serf.Deploys.Records;
+using Serf.Deploys.Runs;
 
 namespace Serf.Cluster.Results;
 

@@ -1,6 +1,6 @@
 using System;
 using Serf.Cluster.Members;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Results;

@@ -1,7 +1,7 @@
 using System.Collections.Generic;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Results;

@@ -4,12 +4,12 @@ using System.Linq;
 using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store.Pipeline;
-using Serf.Cluster.WorkQueue;
+using Serf.Deploys.Records;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Results;

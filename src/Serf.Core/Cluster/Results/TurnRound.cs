@@ -1,5 +1,5 @@
 using System;
-using Serf.Cluster.Turns;
+using Serf.Deploys.Turns;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Results;

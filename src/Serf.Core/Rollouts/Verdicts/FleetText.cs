@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster.Kept;
+using Serf.Deploys.Kept;
 using Serf.Primitives.Text;
 
 namespace Serf.Rollouts.Verdicts;

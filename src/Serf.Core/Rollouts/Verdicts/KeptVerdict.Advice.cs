@@ -1,8 +1,8 @@
 using System.Collections.Generic;
 using Serf.Cluster.Health;
 using Serf.Cluster.History;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
+using Serf.Deploys.Kept;
 using Serf.Primitives.Text;
 using static Serf.Rollouts.Verdicts.ServerFailure;
 

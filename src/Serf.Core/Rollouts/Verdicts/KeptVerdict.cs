@@ -2,8 +2,8 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Health;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
+using Serf.Deploys.Kept;
 using Serf.Primitives.Text;
 using static Serf.Rollouts.Verdicts.ServerFailure;
 

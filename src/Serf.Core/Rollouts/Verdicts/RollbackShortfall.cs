@@ -1,6 +1,6 @@
 using System.Collections.Generic;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Results;
+using Serf.Deploys.Kept;
 
 namespace Serf.Rollouts.Verdicts;
 

@@ -1,7 +1,7 @@
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Health;
-using Serf.Cluster.Turns;
+using Serf.Deploys.Turns;
 using Serf.Primitives;
 using Serf.Wire.Codec;
 

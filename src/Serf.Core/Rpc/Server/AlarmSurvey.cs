@@ -2,12 +2,12 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.Health;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
-using Serf.Cluster.Turns;
+using Serf.Deploys.Kept;
+using Serf.Deploys.Records;
+using Serf.Deploys.Turns;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 

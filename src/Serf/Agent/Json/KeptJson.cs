@@ -1,7 +1,7 @@
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Cluster.Kept;
-using Serf.Cluster.Turns;
+using Serf.Deploys.Kept;
+using Serf.Deploys.Turns;
 
 namespace Serf.Agent.Json;
 

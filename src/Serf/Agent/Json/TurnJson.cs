@@ -1,5 +1,5 @@
 using System.Collections.Generic;
-using Serf.Cluster.Turns;
+using Serf.Deploys.Turns;
 
 namespace Serf.Agent.Json;
 

@@ -1,6 +1,6 @@
 using Serf.Agent.Json;
 using Serf.Cluster.Results;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 
 namespace Serf.Agent.Results;
 

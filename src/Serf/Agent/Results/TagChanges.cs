@@ -2,8 +2,8 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.History;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
+using Serf.Deploys.Kept;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 

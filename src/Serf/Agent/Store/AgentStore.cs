@@ -5,13 +5,13 @@ using Serf.Agent.Files;
 using Serf.Agent.Handlers;
 using Serf.Cluster;
 using Serf.Cluster.History;
-using Serf.Cluster.Once;
 using Serf.Cluster.Results;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Repair;
 using Serf.Host;
+using Serf.Once;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 

@@ -1,6 +1,6 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Turns;
+using Serf.Deploys.Turns;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Client;

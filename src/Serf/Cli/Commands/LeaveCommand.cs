@@ -5,7 +5,7 @@ using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cli.Queues;
 using Serf.Cluster.Members;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;

@@ -6,7 +6,7 @@ using Serf.Cli.Parsing;
 using Serf.Cli.Queues;
 using Serf.Cli.Signing;
 using Serf.Cluster;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;

@@ -3,7 +3,7 @@ using Serf.Cli.Client;
 using Serf.Cli.Kept;
 using Serf.Cli.Parsing;
 using Serf.Cli.Signing;
-using Serf.Cluster.Kept;
+using Serf.Deploys.Kept;
 
 namespace Serf.Cli.Commands;
 

@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Commands;
 using Serf.Cli.Parsing;
-using Serf.Cluster.Kept;
+using Serf.Deploys.Kept;
 
 namespace Serf.Cli.Completion;
 

@@ -7,7 +7,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
 using Serf.Cluster.Store.Replication;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Codec;

@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
-using Serf.Cluster.Kept;
+using Serf.Deploys.Kept;
 using Serf.Primitives;
 using Serf.Primitives.RegularExpressions;
 using Serf.Primitives.Text;

@@ -6,7 +6,7 @@ using Serf.Cli.Formatting;
 using Serf.Cluster;
 using Serf.Cluster.Health;
 using Serf.Cluster.History;
-using Serf.Cluster.Kept;
+using Serf.Deploys.Kept;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Kept;

@@ -1,6 +1,6 @@
 using System.Collections.Generic;
 using Serf.Cli.Formatting;
-using Serf.Cluster.Kept;
+using Serf.Deploys.Kept;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Kept;

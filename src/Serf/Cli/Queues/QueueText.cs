@@ -5,7 +5,7 @@ using Serf.Agent.Json;
 using Serf.Cli.Formatting;
 using Serf.Cli.Top;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 

@@ -2,7 +2,7 @@ using System.Collections.Generic;
 using Serf.Agent.Results;
 using Serf.Cli.Client;
 using Serf.Cluster.Results;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 

@@ -3,8 +3,8 @@ using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Results;
 using Serf.Cluster;
-using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
+using Serf.Deploys.Records;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

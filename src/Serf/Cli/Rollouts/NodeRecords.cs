@@ -1,6 +1,6 @@
 using System.Collections.Generic;
 using Serf.Cli.Client;
-using Serf.Cluster.Handlers.Records;
+using Serf.Deploys.Records;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 

@@ -4,8 +4,8 @@ using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.History;
 using Serf.Cluster;
-using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.History;
+using Serf.Deploys.Records;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

@@ -4,8 +4,8 @@ using Serf.Agent.Signing;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cluster;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Signing;
+using Serf.Deploys.Kept;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Setup;

@@ -4,8 +4,8 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Signing;
 using Serf.Cli.Client;
 using Serf.Cli.Setup.Service;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Signing;
+using Serf.Deploys.Kept;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 

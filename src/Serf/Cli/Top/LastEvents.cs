@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using Serf.Agent.Results;
 using Serf.Cli.Client;
 using Serf.Cluster.History;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 

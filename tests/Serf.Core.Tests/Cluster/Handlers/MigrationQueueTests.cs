@@ -7,6 +7,7 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
+using Serf.Deploys.Runs;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;

@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Health;
 using Serf.Cluster.Members;
-using Serf.Cluster.Once;
+using Serf.Once;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 using Xunit;

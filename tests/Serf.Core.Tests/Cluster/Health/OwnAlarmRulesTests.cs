@@ -1,10 +1,10 @@
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Cluster.Handlers.Records;
 using Serf.Cluster.Health;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
-using Serf.Cluster.Turns;
+using Serf.Deploys.Kept;
+using Serf.Deploys.Records;
+using Serf.Deploys.Turns;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 using Xunit;

@@ -1,5 +1,5 @@
 using Serf.Cluster.Health;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Xunit;

@@ -5,7 +5,7 @@ using System.Linq;
 using System.Text;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.Kept;
+using Serf.Deploys.Kept;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 using Xunit;

@@ -1,6 +1,6 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Once;
+using Serf.Once;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Once;
 using Xunit;

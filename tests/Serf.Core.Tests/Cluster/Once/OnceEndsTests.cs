@@ -1,5 +1,5 @@
 using System;
-using Serf.Cluster.Once;
+using Serf.Once;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Once;

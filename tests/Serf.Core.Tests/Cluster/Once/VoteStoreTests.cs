@@ -1,8 +1,8 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
-using Serf.Cluster.Once;
 using Serf.Core.Tests.Cluster.Persistence;
+using Serf.Once;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Simulation.Stores;

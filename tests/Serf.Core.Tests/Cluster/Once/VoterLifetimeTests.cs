@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Members;
-using Serf.Cluster.Once;
+using Serf.Once;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Once;
 using Xunit;

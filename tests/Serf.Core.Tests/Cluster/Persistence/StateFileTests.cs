@@ -1,13 +1,13 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
-using Serf.Cluster.Handlers.Records;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
 using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store.Format;
 using Serf.Core.Tests.Cluster.Store;
+using Serf.Deploys.Kept;
+using Serf.Deploys.Records;
 using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Simulation.Stores;

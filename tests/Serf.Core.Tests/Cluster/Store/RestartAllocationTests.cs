@@ -4,7 +4,7 @@ using Serf.Cluster;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Repair;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Stores;
 using Serf.Swim;

@@ -1,6 +1,6 @@
 using System;
 using Serf.Cluster;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Xunit;

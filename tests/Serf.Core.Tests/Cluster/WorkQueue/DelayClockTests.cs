@@ -4,7 +4,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Rpc.Protocol;
 using Serf.Simulation.Agents;
 using Xunit;

@@ -6,7 +6,7 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;

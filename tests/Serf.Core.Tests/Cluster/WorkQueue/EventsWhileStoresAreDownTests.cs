@@ -1,6 +1,6 @@
 using System.Linq;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Stores;
 using Xunit;

@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text;
 using Serf.Cluster.Store.Format;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Stores;
 using Xunit;

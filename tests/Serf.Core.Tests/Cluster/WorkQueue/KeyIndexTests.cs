@@ -2,7 +2,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Store;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using System;
 using Serf.Cluster;
 using Serf.Cluster.Members;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Xunit;

@@ -1,5 +1,5 @@
 using System.Linq;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.WorkQueue;

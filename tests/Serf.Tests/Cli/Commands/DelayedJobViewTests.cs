@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using Serf.Cli.Queues;
 using Serf.Cluster;
 using Serf.Cluster.Health;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Xunit;

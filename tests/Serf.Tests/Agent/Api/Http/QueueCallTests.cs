@@ -1,6 +1,6 @@
 using Serf.Cluster;
-using Serf.Cluster.WorkQueue;
 using Serf.Core.Tests.Rpc;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Health;
-using Serf.Cluster.Once;
+using Serf.Once;
 using Serf.Primitives.Text;
 
 namespace Serf.Agent.Api.Http.Endpoints;

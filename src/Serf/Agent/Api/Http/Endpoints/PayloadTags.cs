@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Kept;
 using Serf.Cluster.Members;
+using Serf.Deploys.Kept;
 using Serf.Primitives;
 using Serf.Rpc.Server;
 using Serf.Wire.Messages;

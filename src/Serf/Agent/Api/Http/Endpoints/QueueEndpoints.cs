@@ -4,7 +4,7 @@ using System.Text;
 using Serf.Agent.Json;
 using Serf.Cluster;
 using Serf.Cluster.Signing;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Rpc.Server;

@@ -1,6 +1,6 @@
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
-using Serf.Cluster.WorkQueue;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

@@ -1,0 +1,124 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+
+namespace Serf.Once;
+
+/// <summary>
+/// The nodes that may have votes. The first set of voters waits for all of them
+/// (<c>docs/protocol/once.md#the-first-set</c>). Their names are stored on disk, because a node that has restarted, or
+/// has reaped the other side of a partition, must not assume that the members it sees are the whole cluster.
+/// </summary>
+internal sealed class KnownStores(
+    NodeContext node, VoteStore store, IMemberView members, AbsentMembers absent, OutdatedMembers outdated)
+    : NodePart(node)
+{
+    private Instant _startedAt = Instant.Never;
+
+    /// <summary>Keys may be taken that no live member knows of, so only a reset may make a first set.</summary>
+    public bool MayMissVotes => store.HasLostSet || Missing().Count > 0;
+
+    /// <summary>A member has changed. This is first called for the node itself, at its start.</summary>
+    public void Record(SerfEventKind kind, ClusterMember member, Instant now)
+    {
+        bool isReaped = kind == SerfEventKind.MemberReap;
+        if (member.Name == Node.Name)
+        {
+            _startedAt = Instant.Min(_startedAt, now);
+        }
+        else if (member.Status != MemberStatus.Failed)
+        {
+            bool isGone = member.Status == MemberStatus.Left && absent.Of(member) == Presence.Gone;
+            Set(member.Name, member.SharesWork && !isReaped && !isGone);
+        }
+        else if (member.Lifetime == NodeLifetime.Ephemeral && absent.Of(member) == Presence.Gone)
+        {
+            Forget(member.Name);
+        }
+        else if (isReaped)
+        {
+            DueAt = now;
+        }
+    }
+
+    /// <summary>A member has said whether it stores votes.</summary>
+    public void RecordVoter(ClusterMember member, bool isVoter)
+    {
+        if (member.Name != Node.Name && member.Status == MemberStatus.Alive)
+        {
+            Set(member.Name, isVoter);
+        }
+    }
+
+    /// <inheritdoc cref="OutdatedMembers.OnChanged"/>
+    public void RecordOutdated(ByteString name)
+    {
+        // One that was only reaped may be on the other side of a partition.
+        bool hasStore = members.Find(name.Span)?.SharesWork ?? !absent.IsRetired(name);
+        Set(name, hasStore);
+    }
+
+    public void Forget(ByteString name) => Set(name, hasStore: false);
+
+    /// <summary>An operator has started afresh without the members that are down.</summary>
+    public void ForgetAbsent() => ForgetAll(name => members.Find(name.Span)?.Status != MemberStatus.Alive);
+
+    /// <summary>All but this node, in any order.</summary>
+    public HashSet<ByteString> Others()
+    {
+        // Nodes that failed before this node joined may have votes.
+        HashSet<ByteString> names = new(store.Voters, ByteString.Comparer);
+        names.UnionWith(absent.Unseen(Node.Swim.Now));
+        names.UnionWith(outdated.Unchecked);
+        names.Remove(Node.Name);
+        return names;
+    }
+
+    /// <summary>Those that keep the members from making their first set: they are down, or too old.</summary>
+    public List<ByteString> Missing() => [.. Others().Where(
+        name => !OncePeers.IsLive(members.Find(name.Span)) && members.Find(name.Span) is not { LacksStore: true })];
+
+    /// <summary>
+    /// Forgets nodes that are long gone. While there is no set, only the larger side of a partition may do that.
+    /// </summary>
+    public override void Advance(Instant now)
+    {
+        DueAt = Instant.Never;
+        if (store.Set is not null)
+        {
+            ForgetAll(name => members.Find(name.Span) is null && absent.Of(name, now) == Presence.Gone);
+            return;
+        }
+
+        if (now - _startedAt <= Node.Options.ReconnectTimeout)
+        {
+            return;
+        }
+
+        int aliveCount = store.Voters.Count(name => members.Find(name.Span)?.Status == MemberStatus.Alive);
+        if ((aliveCount + 1) * 2 > store.Voters.Count + 1)
+        {
+            ForgetAll(name => members.Find(name.Span) is null);
+        }
+    }
+
+    public override void Verify()
+    {
+        foreach (ByteString name in store.Voters)
+        {
+            Invariant.Holds(store.IsEarlier(name) == outdated.Blocks(name), "the file says which members block");
+        }
+    }
+
+    private void ForgetAll(Func<ByteString, bool> isGone) => store.Voters.Where(isGone).ToList().ForEach(Forget);
+
+    // A node that blocks stays in the file, so that it still does after a restart of this one.
+    private void Set(ByteString name, bool hasStore)
+    {
+        bool blocks = outdated.Blocks(name);
+        store.SetVoter(name, hasStore || blocks, isEarlier: blocks);
+    }
+}
