@@ -1,8 +1,9 @@
 using System;
 using System.IO;
-using Serf.Agent.Json;
 using Serf.Cli;
+using Serf.Formats.Json;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Platform;
 
 namespace Serf;

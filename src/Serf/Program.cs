@@ -1,9 +1,15 @@
 using System;
-using Serf.Agent.Json;
+using Serf.Agent.Commands;
 using Serf.Cli;
-using Serf.Cli.Commands;
+using Serf.Cli.Completion;
+using Serf.Cli.Decode;
+using Serf.Cli.Watch;
+using Serf.Formats.Json;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Linux.Runtime;
+using Serf.Once.Cli;
+using Serf.Setup.Commands;
 
 namespace Serf;
 

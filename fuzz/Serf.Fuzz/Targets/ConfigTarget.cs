@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Text;
 using Serf.Agent.Configuration;
-using Serf.Agent.Json;
+using Serf.Formats.Json;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
 

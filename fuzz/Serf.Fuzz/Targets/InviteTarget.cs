@@ -3,9 +3,10 @@ using System.Collections.Generic;
 using System.IO.Hashing;
 using System.Linq;
 using System.Text;
-using Serf.Agent.Invites;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
+using Serf.Setup.Agent;
+using Serf.Setup.Formats;
 using Serf.Wire.Codec;
 using Xunit;
 

@@ -5,6 +5,7 @@ using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
 using Serf.Fuzz.Engine;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;

@@ -1,9 +1,10 @@
 using System;
 using System.IO;
-using Serf.Agent.Configuration;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
+using Serf.Cli.Platform;
+using Serf.Formats.Text;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli;

@@ -1,5 +1,9 @@
 using System;
 using Serf.Cli.Commands;
+using Serf.Dashboard.Cli;
+using Serf.Deploys.Cli;
+using Serf.Jobs.Cli;
+using Serf.Setup.Cli;
 
 namespace Serf.Cli;
 

@@ -1,14 +1,14 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
-using Serf.Agent.Invites;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
-using Serf.Cli.Rollouts;
+using Serf.Deploys.Cli.Rollouts;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
+using Serf.Setup.Formats;
 
 namespace Serf.Cli;
 

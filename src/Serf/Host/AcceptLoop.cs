@@ -2,6 +2,7 @@ using System;
 using System.Net.Sockets;
 using Serf.Hosts;
 using Serf.Linux.Interop;
+using Serf.Net.Connections;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 

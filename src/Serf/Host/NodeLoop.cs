@@ -4,6 +4,7 @@ using System.Threading;
 using Serf.Cluster;
 using Serf.Hosts;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 
 namespace Serf.Host;

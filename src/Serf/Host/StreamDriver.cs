@@ -2,6 +2,8 @@ using System;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
+using Serf.Net.Connections;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 using Serf.Swim.PushPull;

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Microsoft.Extensions.ObjectPool;
 using Serf.Hosts;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;

@@ -489,7 +489,7 @@ public sealed class LivePageTests : BlackboxTest
     [Fact]
     public void The_page_is_one_file()
     {
-        string path = Path.Combine(Binaries.RepositoryRoot(), "src/Serf/Agent/Api/Http/Endpoints/dashboard.html");
+        string path = Path.Combine(Binaries.RepositoryRoot(), "src/Serf/Dashboard/Http/dashboard.html");
         string page = File.ReadAllText(path);
 
         string[] outside = ["://", "url(", "@import", "src=", "innerHTML", "style=\"", "onclick=\""];

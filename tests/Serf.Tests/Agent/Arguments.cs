@@ -1,6 +1,6 @@
 using System;
+using Serf.Agent.Commands;
 using Serf.Agent.Configuration;
-using Serf.Cli.Commands;
 using Xunit;
 
 namespace Serf.Tests.Agent;

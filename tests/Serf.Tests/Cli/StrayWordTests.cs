@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cli.Commands;
+using Serf.Agent.Commands;
 using Serf.Cli.Parsing;
 using Serf.Cluster.Members;
 using Serf.Primitives;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Serf.Net.Sockets;
+using Serf.Net.Connections;
 using Serf.Primitives;
 using Serf.Swim.PushPull;
 using Xunit;

@@ -5,7 +5,7 @@ using System.Net.Sockets;
 using System.Threading;
 using Serf.Host;
 using Serf.Hosts;
-using Serf.Net.Sockets;
+using Serf.Net.Connections;
 using Serf.Primitives;
 using Serf.Swim.PushPull;
 using Xunit;

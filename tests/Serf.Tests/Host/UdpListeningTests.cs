@@ -6,6 +6,7 @@ using System.Net.Sockets;
 using System.Threading;
 using Serf.Host;
 using Serf.Hosts;
+using Serf.Net.Connections;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 using Xunit;

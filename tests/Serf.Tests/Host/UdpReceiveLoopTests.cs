@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Net.Sockets;
 using Serf.Host;
+using Serf.Net.Connections;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;

@@ -1,5 +1,5 @@
 using System.IO;
-using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Xunit;
 
 namespace Serf.Tests.Linux;

@@ -1,5 +1,6 @@
 using System;
 using System.IO;
+using Serf.Linux.Portable;
 using Serf.Linux.Runtime;
 using Serf.Platform;
 

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Threading;
+using Serf.Linux.Portable;
 using Serf.Platform;
 
 namespace Serf.Linux.Interop;

@@ -1,4 +1,5 @@
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 
 namespace Serf.Linux.Runtime;

@@ -5,6 +5,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Threading;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Platform;
 
 namespace Serf.Linux.Runtime;

@@ -2,6 +2,7 @@ using System;
 using System.Net.Sockets;
 using System.Threading;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Platform;
 
 namespace Serf.Linux.Runtime;

@@ -3,6 +3,7 @@ using System.IO;
 using System.Net.Sockets;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Net.Connections;
 using Serf.Platform;
 
 namespace Serf.Net.Sockets;

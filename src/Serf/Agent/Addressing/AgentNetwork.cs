@@ -4,7 +4,7 @@ using System.Net;
 using Serf.Agent.Configuration;
 using Serf.Hosts;
 using Serf.Net.Addresses;
-using Serf.Net.Sockets;
+using Serf.Net.Connections;
 using Serf.Primitives;
 
 namespace Serf.Agent.Addressing;

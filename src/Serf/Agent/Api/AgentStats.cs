@@ -10,6 +10,7 @@ using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Host;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;

@@ -5,6 +5,7 @@ using Serf.Agent.Addressing;
 using Serf.Agent.Configuration;
 using Serf.Linux.Interop;
 using Serf.Net.Addresses;
+using Serf.Net.Connections;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using System.Threading;
 using Serf.Host;
 using Serf.Hosts;
-using Serf.Net.Sockets;
+using Serf.Net.Connections;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Server;

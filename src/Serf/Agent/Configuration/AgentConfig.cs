@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
-using Serf.Agent.Json;
 using Serf.Cluster.Members;
+using Serf.Formats.Json;
 using Serf.Primitives.Text;
 
 namespace Serf.Agent.Configuration;

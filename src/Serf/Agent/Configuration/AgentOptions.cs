@@ -5,17 +5,20 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Serf.Agent.Discovery;
 using Serf.Agent.Handlers;
-using Serf.Agent.Invites;
 using Serf.Agent.Signing;
 using Serf.Agent.State;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
+using Serf.Formats.Text;
 using Serf.Hosts;
+using Serf.Jobs.Agent;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Primitives.Text;
+using Serf.Setup.Agent;
+using Serf.Setup.Formats;
 using Serf.Swim;
 using Serf.Wire.Crypto;
 using Serf.Wire.Messages;
@@ -149,7 +152,7 @@ internal sealed record AgentOptions
         AgentConfig config = ConfigVariables.Load(machine, given, warnings);
         listings.AddRange(SignerListing.In(config));
         config.Merge(given);
-        MisplacedTokens.Refuse(config);
+        TokenRefusal.Refuse(config);
         if (RootReview.IsRoot(arguments.ConfigPaths))
         {
             RootReview.ThrowIfAllOpen(config);
@@ -304,7 +307,7 @@ internal sealed record AgentOptions
         CheckStoreWord(config);
 
         // Secret files and variables with names of their own have added more.
-        MisplacedTokens.Refuse(config);
+        TokenRefusal.Refuse(config);
         AgentSecrets.CheckPaths(config);
         TokenAdmission? admission = TokenAdmission.Apply(config, machine, warnings);
         if (HandlerOverlap.Find(handlers, !config.IsStoreOff) is { } overlap)

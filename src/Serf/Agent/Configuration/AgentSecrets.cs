@@ -1,7 +1,7 @@
 using System.Collections.Generic;
-using Serf.Agent.Files;
+using Serf.Formats.Text;
 using Serf.Linux.Interop;
-using Serf.Net.Sockets;
+using Serf.Net.Connections;
 using Serf.Primitives;
 
 namespace Serf.Agent.Configuration;

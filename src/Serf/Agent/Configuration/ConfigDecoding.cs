@@ -1,10 +1,11 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Agent.Invites;
-using Serf.Agent.Json;
+using Serf.Formats.Json;
+using Serf.Formats.Text;
 using Serf.Primitives;
 using Serf.Primitives.Text;
+using Serf.Setup.Formats;
 
 namespace Serf.Agent.Configuration;
 

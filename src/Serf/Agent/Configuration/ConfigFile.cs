@@ -2,9 +2,10 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using System.Text;
-using Serf.Agent.Files;
-using Serf.Agent.Json;
+using Serf.Formats.Json;
+using Serf.Formats.Text;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

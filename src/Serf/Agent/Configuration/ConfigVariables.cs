@@ -1,6 +1,7 @@
 using System;
 using System.Buffers;
 using System.Collections.Generic;
+using Serf.Formats.Text;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

@@ -3,6 +3,7 @@ using System.Text;
 using Serf.Agent.Files;
 using Serf.Cluster;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives.Text;
 
 namespace Serf.Agent.Configuration;

@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
-using Serf.Agent.Files;
 using Serf.Cluster.Handlers;
+using Serf.Formats.Text;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 

@@ -1,5 +1,5 @@
 using System;
-using Serf.Agent.Json;
+using Serf.Formats.Json;
 using Serf.Primitives;
 
 namespace Serf.Agent.Configuration;

@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
 using Serf.Hosts;
-using Serf.Net.Sockets;
+using Serf.Net.Connections;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

@@ -7,8 +7,10 @@ using Serf.Agent.Logging;
 using Serf.Agent.Signing;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Signing;
+using Serf.Formats.Text;
 using Serf.Hosts;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

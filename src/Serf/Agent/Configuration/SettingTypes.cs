@@ -2,8 +2,9 @@ using System;
 using System.Buffers;
 using System.Collections.Generic;
 using System.Globalization;
-using Serf.Agent.Json;
 using Serf.Cluster.Signing;
+using Serf.Formats.Json;
+using Serf.Formats.Text;
 using Serf.Primitives.Text;
 
 namespace Serf.Agent.Configuration;

@@ -1,8 +1,9 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Agent.Json;
 using Serf.Cluster.Signing;
+using Serf.Formats.Json;
+using Serf.Formats.Text;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 

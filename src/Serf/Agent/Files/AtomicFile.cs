@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 
 namespace Serf.Agent.Files;
 

@@ -1,5 +1,6 @@
 using System.Collections.Generic;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 
 namespace Serf.Agent.Files;
 

@@ -1,3 +1,4 @@
+using Serf.Formats.Text;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

@@ -2,6 +2,7 @@ using System;
 using System.IO;
 using Serf.Cluster.Persistence;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 
 namespace Serf.Agent.Files;
 

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.IO;
 using Serf.Cluster.Handlers;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
 

@@ -3,6 +3,7 @@ using System.Threading;
 using Microsoft.Win32.SafeHandles;
 using Serf.Cluster.Handlers;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives.Text;
 
 namespace Serf.Agent.Handlers;

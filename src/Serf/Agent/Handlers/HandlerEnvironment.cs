@@ -6,13 +6,14 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
 using Serf.Agent.Configuration;
-using Serf.Agent.Invites;
-using Serf.Agent.Json;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Deploys.Agent;
+using Serf.Formats.Json;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Primitives.Text;
+using Serf.Setup.Agent;
 
 namespace Serf.Agent.Handlers;
 

@@ -5,6 +5,7 @@ using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Deploys.Agent;
 using Serf.Deploys.Runs;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;

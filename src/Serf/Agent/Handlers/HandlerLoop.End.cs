@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Threading;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Deploys.Agent;
 using Serf.Deploys.Runs;
 using Serf.Linux.Processes;
 using Serf.Primitives.Diagnostics;

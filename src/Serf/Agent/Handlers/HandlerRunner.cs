@@ -5,6 +5,7 @@ using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Results;
 using Serf.Cluster.Store;
+using Serf.Deploys.Agent;
 using Serf.Deploys.Runs;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Microsoft.Win32.SafeHandles;
 using Serf.Cluster.Handlers;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 
 namespace Serf.Agent.Handlers;

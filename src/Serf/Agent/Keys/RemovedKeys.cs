@@ -3,8 +3,10 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Agent.Files;
 using Serf.Cluster.Persistence;
+using Serf.Formats.Text;
 using Serf.Hosts;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

@@ -5,6 +5,8 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Keys;
 using Serf.Agent.Logging;
 using Serf.Agent.Signing;
+using Serf.Formats.Text;
+using Serf.Jobs.Agent;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;

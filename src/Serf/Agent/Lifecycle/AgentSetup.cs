@@ -2,21 +2,22 @@ using System;
 using System.Collections.Generic;
 using Serf.Agent.Addressing;
 using Serf.Agent.Api;
-using Serf.Agent.Api.Http;
 using Serf.Agent.Api.Rpc;
 using Serf.Agent.Configuration;
 using Serf.Agent.Discovery;
-using Serf.Agent.Invites;
 using Serf.Agent.Keys;
 using Serf.Agent.Logging;
 using Serf.Agent.Signing;
 using Serf.Agent.State;
 using Serf.Agent.Store;
 using Serf.Agent.Telemetry;
+using Serf.Formats.Text;
+using Serf.Http;
 using Serf.Linux.Interop;
-using Serf.Net.Sockets;
+using Serf.Net.Connections;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
+using Serf.Setup.Formats;
 
 namespace Serf.Agent.Lifecycle;
 

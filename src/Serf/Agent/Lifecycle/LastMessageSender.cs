@@ -2,7 +2,7 @@ using System;
 using System.Net;
 using System.Net.Sockets;
 using Serf.Jobs.WorkQueue;
-using Serf.Net.Sockets;
+using Serf.Net.Connections;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 

@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using Serf.Agent.Configuration;
 using Serf.Agent.State;
 using Serf.Cluster.Members;
+using Serf.Formats.Text;
 
 namespace Serf.Agent.Lifecycle;
 

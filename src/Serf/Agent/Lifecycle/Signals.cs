@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Runtime.InteropServices;
 using System.Threading;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Linux.Runtime;
 
 namespace Serf.Agent.Lifecycle;

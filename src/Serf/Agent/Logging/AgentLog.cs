@@ -1,8 +1,8 @@
 using System;
 using System.Threading;
-using Serf.Agent.Invites;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
+using Serf.Setup.Formats;
 
 namespace Serf.Agent.Logging;
 

@@ -2,7 +2,7 @@ using System;
 using System.Buffers;
 using System.Globalization;
 using System.Text;
-using Serf.Agent.Json;
+using Serf.Formats.Json;
 using Serf.Primitives.Diagnostics;
 
 namespace Serf.Agent.Logging;

@@ -7,8 +7,10 @@ using Serf.Cluster.Delivery;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
+using Serf.Deploys.Agent;
 using Serf.Host;
 using Serf.Hosts;
+using Serf.Jobs.Agent;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 

@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
-using Serf.Agent.Json;
+using Serf.Formats.Json;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;

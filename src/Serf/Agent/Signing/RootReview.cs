@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Agent.Configuration;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Signing;
+using Serf.Formats.Text;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Primitives.Text;

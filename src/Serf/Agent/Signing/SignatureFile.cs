@@ -5,7 +5,7 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
-using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 

@@ -6,6 +6,7 @@ using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Cluster.Operations;
 using Serf.Cluster.Signing;
+using Serf.Deploys.Agent;
 using Serf.Deploys.Kept;
 using Serf.Host;
 using Serf.Hosts;

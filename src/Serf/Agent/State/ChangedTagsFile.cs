@@ -1,8 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Agent.Configuration;
-using Serf.Agent.Json;
+using Serf.Agent.Files;
 using Serf.Cluster.Members;
+using Serf.Formats.Json;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;

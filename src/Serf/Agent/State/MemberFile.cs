@@ -8,6 +8,7 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Persistence;
 using Serf.Host;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 
 namespace Serf.Agent.State;

@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using Serf.Agent.Files;
 using Serf.Cluster.Snapshot;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 
 namespace Serf.Agent.State;

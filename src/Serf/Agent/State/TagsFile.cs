@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using Serf.Agent.Configuration;
-using Serf.Agent.Json;
+using Serf.Agent.Files;
+using Serf.Formats.Json;
 using Serf.Linux.Interop;
 using Serf.Primitives.Diagnostics;
 using Serf.Wire.Messages;

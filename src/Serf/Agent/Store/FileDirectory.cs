@@ -6,7 +6,9 @@ using Serf.Agent.Files;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Host;
+using Serf.Jobs.Agent;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

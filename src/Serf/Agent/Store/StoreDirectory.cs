@@ -6,6 +6,7 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Cluster.Store;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 
 namespace Serf.Agent.Store;

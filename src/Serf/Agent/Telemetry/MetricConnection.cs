@@ -2,8 +2,8 @@ using System;
 using System.Collections.Generic;
 using System.Net.Sockets;
 using Serf.Hosts;
+using Serf.Net.Connections;
 using Serf.Net.Dns;
-using Serf.Net.Sockets;
 using Serf.Primitives;
 
 namespace Serf.Agent.Telemetry;

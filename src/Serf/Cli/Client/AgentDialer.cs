@@ -1,12 +1,13 @@
 using System;
 using System.Net;
 using System.Net.Sockets;
-using Serf.Agent.Configuration;
-using Serf.Agent.Invites;
+using Serf.Formats.Text;
 using Serf.Hosts;
+using Serf.Net.Connections;
 using Serf.Net.Dns;
 using Serf.Net.Sockets;
 using Serf.Primitives;
+using Serf.Setup.Formats;
 
 namespace Serf.Cli.Client;
 

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using System.Threading;
+using Serf.Cli.Platform;
 using Serf.Linux.Processes;
 using Serf.Linux.Runtime;
 using Serf.Primitives.Text;

@@ -1,10 +1,11 @@
 using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
-using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
+using Serf.Formats.Json;
+using Serf.Jobs.Formats;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 

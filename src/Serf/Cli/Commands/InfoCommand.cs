@@ -1,8 +1,8 @@
 using System.Text;
-using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
+using Serf.Formats.Json;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Wire.Messages;

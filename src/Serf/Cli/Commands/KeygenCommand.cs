@@ -1,9 +1,10 @@
 using System;
 using System.Text;
-using Serf.Agent.Configuration;
 using Serf.Cli.Parsing;
 using Serf.Cli.Signing;
+using Serf.Formats.Text;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 
 namespace Serf.Cli.Commands;

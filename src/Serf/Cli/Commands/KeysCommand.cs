@@ -1,9 +1,9 @@
 using System.Collections.Generic;
-using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cluster.Keys;
+using Serf.Formats.Json;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;

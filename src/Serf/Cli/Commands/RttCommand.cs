@@ -1,8 +1,8 @@
 using System.Globalization;
-using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
 using Serf.Coordinates;
+using Serf.Formats.Json;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Commands;

@@ -1,6 +1,6 @@
 using System;
-using Serf.Agent.Json;
 using Serf.Cli.Parsing;
+using Serf.Formats.Json;
 using Serf.Linux.Runtime;
 
 namespace Serf.Cli.Commands;

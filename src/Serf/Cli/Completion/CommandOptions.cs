@@ -1,8 +1,9 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cli.Commands;
-using Serf.Cli.Kept;
 using Serf.Cli.Parsing;
+using Serf.Deploys.Cli;
+using Serf.Deploys.Cli.Kept;
+using Serf.Deploys.Completion;
 
 namespace Serf.Cli.Completion;
 

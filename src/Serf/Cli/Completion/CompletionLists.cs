@@ -1,10 +1,11 @@
 using System;
 using System.Collections.Generic;
 using System.Text;
-using Serf.Agent.Results;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Top;
+using Serf.Deploys.Completion;
+using Serf.Formats.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;

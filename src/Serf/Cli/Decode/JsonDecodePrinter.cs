@@ -2,7 +2,7 @@ using System.Collections.Generic;
 using System.IO;
 using System.Text;
 using System.Text.Unicode;
-using Serf.Agent.Json;
+using Serf.Formats.Json;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 

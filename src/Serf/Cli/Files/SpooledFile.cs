@@ -2,6 +2,7 @@ using System;
 using System.IO;
 using Serf.Cluster.Files;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Files;

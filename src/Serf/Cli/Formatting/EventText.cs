@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.Net;
 using System.Text;
 using System.Text.Unicode;
-using Serf.Agent.Json;
+using Serf.Formats.Json;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Wire.Codec;

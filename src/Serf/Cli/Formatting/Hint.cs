@@ -2,11 +2,11 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Agent.Configuration;
-using Serf.Agent.Invites;
 using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
+using Serf.Setup.Formats;
 
 namespace Serf.Cli.Formatting;
 

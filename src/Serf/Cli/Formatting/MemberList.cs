@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
-using Serf.Agent.Json;
 using Serf.Cluster.Members;
+using Serf.Formats.Json;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;

@@ -2,10 +2,10 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
-using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Top;
 using Serf.Cluster.Members;
+using Serf.Formats.Json;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 

@@ -1,6 +1,6 @@
 using System;
 using System.Collections.Generic;
-using Serf.Agent.Configuration;
+using Serf.Formats.Text;
 
 namespace Serf.Cli.Formatting;
 

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Deploys.Cli.History;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.History;

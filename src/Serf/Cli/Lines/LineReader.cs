@@ -2,6 +2,7 @@ using System;
 using System.IO;
 using System.Threading;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 
 namespace Serf.Cli.Lines;

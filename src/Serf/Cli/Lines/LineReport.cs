@@ -1,5 +1,6 @@
-using Serf.Agent.Json;
 using Serf.Cli.Formatting;
+using Serf.Formats.Json;
+using Serf.Jobs.Cli;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Lines;

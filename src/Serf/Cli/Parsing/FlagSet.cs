@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
-using Serf.Agent.Configuration;
 using Serf.Cli.Formatting;
+using Serf.Formats.Text;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Parsing;

@@ -1,7 +1,7 @@
 using System.IO;
-using Serf.Agent.Configuration;
-using Serf.Agent.Files;
+using Serf.Formats.Text;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 
 namespace Serf.Cli.Parsing;

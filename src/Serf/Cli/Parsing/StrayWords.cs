@@ -1,8 +1,8 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Agent.Configuration;
 using Serf.Cli.Formatting;
+using Serf.Formats.Text;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli.Parsing;

@@ -1,10 +1,10 @@
 using System;
 using System.Buffers;
 using System.Collections.Generic;
-using Serf.Agent.Results;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cluster;
+using Serf.Formats.Results;
 using Serf.Primitives;
 using Serf.Primitives.RegularExpressions;
 using Serf.Primitives.Text;

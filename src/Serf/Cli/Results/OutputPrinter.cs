@@ -2,11 +2,11 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text;
-using Serf.Agent.Json;
 using Serf.Cli.Formatting;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
+using Serf.Formats.Json;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

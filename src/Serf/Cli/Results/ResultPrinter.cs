@@ -1,14 +1,15 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Agent.Handlers;
-using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Files;
 using Serf.Cli.Formatting;
 using Serf.Cli.Signing;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
+using Serf.Formats.Json;
+using Serf.Formats.Results;
+using Serf.Jobs.Cli;
 using Serf.Linux.Runtime;
 using Serf.Primitives;
 using Serf.Primitives.Text;

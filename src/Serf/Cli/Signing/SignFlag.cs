@@ -12,7 +12,7 @@ using Serf.Cluster.Files;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
-using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;

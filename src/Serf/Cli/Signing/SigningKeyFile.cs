@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 
 namespace Serf.Cli.Signing;

@@ -3,8 +3,9 @@ using System.Buffers.Binary;
 using System.Collections.Generic;
 using System.Net.Sockets;
 using Serf.Cli.Client;
-using Serf.Linux.Interop;
-using Serf.Net.Sockets;
+using Serf.Cli.Platform;
+using Serf.Linux.Portable;
+using Serf.Net.Connections;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

@@ -1,5 +1,5 @@
 using Serf.Cli.Client;
-using Serf.Net.Sockets;
+using Serf.Net.Connections;
 using Serf.Primitives;
 
 namespace Serf.Cli.Signing;

@@ -1,5 +1,5 @@
 using System;
-using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 
 namespace Serf.Cli.Signing;

@@ -1,8 +1,8 @@
 using System;
 using System.Collections.Generic;
-using Serf.Agent.Results;
 using Serf.Cli.Client;
 using Serf.Cluster.History;
+using Serf.Formats.Results;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;

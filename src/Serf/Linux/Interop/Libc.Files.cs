@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using System.Runtime.InteropServices;
+using Serf.Linux.Portable;
 using Serf.Primitives.Text;
 
 namespace Serf.Linux.Interop;

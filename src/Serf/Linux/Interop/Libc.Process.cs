@@ -1,5 +1,6 @@
 using System;
 using System.Runtime.InteropServices;
+using Serf.Linux.Portable;
 
 namespace Serf.Linux.Interop;
 

@@ -2,6 +2,7 @@ using System;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 
 namespace Serf.Linux.Interop;

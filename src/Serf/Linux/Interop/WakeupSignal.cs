@@ -1,6 +1,7 @@
 using System;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 
 namespace Serf.Linux.Interop;

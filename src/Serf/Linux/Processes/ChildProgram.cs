@@ -4,6 +4,7 @@ using System.IO;
 using System.Runtime.InteropServices;
 using System.Threading;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives.Text;
 
 namespace Serf.Linux.Processes;

@@ -1,6 +1,7 @@
 using System;
 using System.Runtime.InteropServices;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives.Text;
 
 namespace Serf.Linux.Processes;

@@ -5,6 +5,7 @@ using System.Text;
 using System.Threading;
 using Microsoft.Win32.SafeHandles;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;

@@ -2,6 +2,7 @@ using System;
 using System.Runtime.InteropServices;
 using System.Text;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 
 namespace Serf.Linux.Runtime;
 

@@ -1,5 +1,5 @@
 using System;
-using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 
 namespace Serf.Linux.Runtime;
 

@@ -1,5 +1,6 @@
 using System;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 
 namespace Serf.Linux.Runtime;
 

@@ -4,6 +4,7 @@ using System.IO;
 using System.Net;
 using System.Net.Sockets;
 using Serf.Hosts;
+using Serf.Net.Connections;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 

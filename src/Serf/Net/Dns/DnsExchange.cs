@@ -6,6 +6,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Threading;
 using Serf.Linux.Interop;
+using Serf.Net.Connections;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 

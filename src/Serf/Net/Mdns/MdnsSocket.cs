@@ -4,6 +4,8 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Threading;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
+using Serf.Net.Connections;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Serf.Linux.Interop;
+using Serf.Net.Connections;
 using Serf.Primitives;
 
 namespace Serf.Net.Sockets;

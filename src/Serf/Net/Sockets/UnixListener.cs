@@ -4,6 +4,8 @@ using System.IO;
 using System.Net.Sockets;
 using System.Threading;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
+using Serf.Net.Connections;
 using Serf.Primitives;
 
 namespace Serf.Net.Sockets;

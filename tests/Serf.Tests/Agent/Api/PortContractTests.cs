@@ -8,7 +8,7 @@ using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Rpc.Server;
-using Serf.Tests.Agent.Api.Http;
+using Serf.Tests.Http;
 using Xunit;
 
 namespace Serf.Tests.Agent.Api;

@@ -3,10 +3,10 @@ using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using System.Text;
-using Serf.Agent.Handlers;
 using Serf.Agent.Handlers.Output;
 using Serf.Cluster;
 using Serf.Cluster.Results.Output;
+using Serf.Deploys.Agent;
 using Serf.Primitives;
 using Xunit;
 

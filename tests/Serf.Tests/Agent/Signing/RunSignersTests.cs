@@ -5,6 +5,7 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Keys;
 using Serf.Agent.Signing;
 using Serf.Cluster.Signing;
+using Serf.Formats.Text;
 using Serf.Primitives;
 using Serf.Wire.Crypto;
 using Xunit;

@@ -1,7 +1,7 @@
 using System;
 using System.IO;
-using Serf.Agent.Configuration;
 using Serf.Agent.State;
+using Serf.Formats.Text;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 using Xunit;

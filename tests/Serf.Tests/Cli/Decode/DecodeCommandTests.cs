@@ -2,7 +2,7 @@ using System;
 using System.IO;
 using System.Text;
 using Serf.Cli;
-using Serf.Cli.Commands;
+using Serf.Cli.Decode;
 using Serf.Cli.Parsing;
 using Serf.Wire.Crypto;
 using Xunit;

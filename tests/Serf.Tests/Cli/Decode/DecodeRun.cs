@@ -4,7 +4,7 @@ using System.IO;
 using System.Text;
 using System.Text.Json;
 using Serf.Cli;
-using Serf.Cli.Commands;
+using Serf.Cli.Decode;
 using Serf.Cli.Parsing;
 using Xunit;
 

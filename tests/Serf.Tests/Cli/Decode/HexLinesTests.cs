@@ -3,7 +3,7 @@ using System.IO;
 using System.Text;
 using System.Text.Json;
 using Serf.Cli;
-using Serf.Cli.Commands;
+using Serf.Cli.Decode;
 using Serf.Cli.Parsing;
 using Serf.Primitives;
 using Xunit;

@@ -1,5 +1,5 @@
-using Serf.Agent.Json;
 using Serf.Cli.Formatting;
+using Serf.Formats.Json;
 using Serf.Primitives.Text;
 using Xunit;
 

@@ -9,6 +9,7 @@ using Microsoft.Win32.SafeHandles;
 using Serf.Cli;
 using Serf.Cli.Signing;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Xunit;
 
 namespace Serf.Tests.Cli.Signing;

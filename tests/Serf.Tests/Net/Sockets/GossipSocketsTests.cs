@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Net;
 using System.Net.Sockets;
+using Serf.Net.Connections;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 using Serf.Tests.Host;

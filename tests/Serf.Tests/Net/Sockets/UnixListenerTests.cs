@@ -5,6 +5,8 @@ using System.Linq;
 using System.Net.Sockets;
 using System.Threading.Tasks;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
+using Serf.Net.Connections;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 using Serf.Primitives.Text;

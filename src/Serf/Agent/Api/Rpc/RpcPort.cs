@@ -1,6 +1,6 @@
 using System.IO;
 using Serf.Agent.Configuration;
-using Serf.Net.Sockets;
+using Serf.Net.Connections;
 using Serf.Primitives;
 
 namespace Serf.Agent.Api.Rpc;

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Threading;
 using Serf.Host;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 
 namespace Serf.Agent.Handlers.Output;

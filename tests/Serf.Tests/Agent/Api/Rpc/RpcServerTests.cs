@@ -17,7 +17,7 @@ using Serf.Cluster.Results;
 using Serf.Coordinates;
 using Serf.Host;
 using Serf.Jobs.WorkQueue;
-using Serf.Net.Sockets;
+using Serf.Net.Connections;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;

@@ -1,0 +1,204 @@
+using System;
+using System.Collections.Generic;
+using System.Text;
+using Serf.Cluster;
+using Serf.Cluster.Signing;
+using Serf.Formats.Json;
+using Serf.Http;
+using Serf.Http.Endpoints;
+using Serf.Jobs.Formats;
+using Serf.Jobs.WorkQueue;
+using Serf.Primitives;
+using Serf.Rpc.Protocol;
+using Serf.Rpc.Server;
+
+namespace Serf.Jobs.Http;
+
+/// <summary>Work queues and their jobs over HTTP (<c>docs/http.md#work-queues</c>).</summary>
+internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEvents open)
+{
+    private const int UsualJobCount = 100;
+
+    private IJobQueues Jobs => agent.Jobs;
+
+    public HttpError? List(HttpRequest request)
+    {
+        if (request.Parameters.Rest() is { } error)
+        {
+            return error;
+        }
+
+        JsonWriter json = WriteNode(BeginList(request)).Key("queues"u8).BeginArray();
+        Jobs.Summarize(request.Now).ForEach(queue => QueueJson.Queue(json, queue));
+        return request.Reply(json.EndArray().EndObject());
+    }
+
+    public HttpError? ListJobs(HttpRequest request)
+    {
+        int limit = UsualJobCount;
+        string state = request.Parameters.Take("state").ToString();
+        HttpError? error = request.Parameters.Take("limit", Limits.RpcJobCountMax, ref limit)
+            ?? (RpcJob.PhaseOf(state) is null && state.Length > 0
+                ? new HttpError(400, "state must be waiting, delayed, running or failed")
+                : request.Parameters.Rest() ?? ErrorOf(Queues(request).FindQueue(request.Name)));
+        if (error is not null)
+        {
+            return error;
+        }
+
+        List<JobInfo> jobs = Queues(request).ListJobs(request.Name, state, limit + 1);
+        JsonWriter json = BeginList(request).Key("jobs"u8).BeginArray();
+        jobs[..Math.Min(jobs.Count, limit)].ForEach(job => QueueJson.Job(json, job, Jobs.RefusalOfRetry(job.Id)));
+        bool hasMore = jobs.Count > limit || Queues(request).HasUnlisted(request.Name, state, jobs.Count);
+        return request.Reply(json.EndArray().Key("more"u8).Bool(hasMore).EndObject());
+    }
+
+    /// <summary>For a client that asks its user before it retries or clears them.</summary>
+    public HttpError? ListFailedIds(HttpRequest request) =>
+        request.Parameters.Rest() ?? ErrorOf(Queues(request).FindQueue(request.Name)) ?? request.Reply(
+            BeginList(request).Key("ids"u8)
+                .Texts(Queues(request).FailedIds(request.Name, only: null).ConvertAll(static id => $"{id}"))
+                .EndObject());
+
+    public HttpError? Show(HttpRequest request) => request.Parameters.Rest()
+        ?? ErrorOf(Queues(request).FindJob($"{request.Name}", out JobInfo? job, out JobEnd? end))
+        ?? request.Reply(job is null ? QueueJson.Job(new(), end!) : QueueJson.Job(new(), request.Results.Permit(job)));
+
+    public HttpError? Retry(HttpRequest request) =>
+        EventEndpoints.TakeSignature(request.Parameters, out Signature? signature)
+        ?? Change(request, (queues, done) => queues.Retry([new($"{request.Name}", signature?.Bytes.ToArray())], done));
+
+    public HttpError? RetryAll(HttpRequest request)
+    {
+        if (ReadIds(request, out HashSet<EventId>? only) is { } mistake)
+        {
+            return mistake;
+        }
+
+        List<NamedJob> failed =
+            Queues(request).FailedIds(request.Name, only).ConvertAll(static id => new NamedJob($"{id}"));
+        return request.Parameters.Rest() ?? ErrorOf(Queues(request).FindQueue(request.Name)) ?? Change(
+            request,
+            (queues, done) => queues.Retry(failed, result => done(Counted(result))),
+            static (json, result) => json.Number("retried"u8, result.Change.Count));
+
+        QueueResult Counted(QueueResult result) => result.Refusal is not { } first ? result : result with
+        {
+            Refusal = first with
+            {
+                Text = $"{failed.Count - result.Change.Count} of {failed.Count} jobs were not retried: {first.Text}",
+            },
+        };
+    }
+
+    public HttpError? Cancel(HttpRequest request) => request.Parameters.Rest()
+        ?? (Queues(request).FindJob($"{request.Name}", out JobInfo? job, out _) is null && NeedsControl(job)
+            ? gate.CheckControl("a job that has not failed")
+            : null)
+        ?? Change(request, (queues, done) => queues.Cancel($"{request.Name}", done));
+
+    public HttpError? Create(HttpRequest request) =>
+        Change(request, (queues, done) => queues.Create(request.Name, done));
+
+    public HttpError? Clear(HttpRequest request)
+    {
+        string state = request.Parameters.Take("state").ToString();
+        return QueueOperations.ErrorOfClearing(state) is { } mistake ? new HttpError(400, mistake) : Change(
+            request,
+            (queues, done) => queues.Clear(request.Name, state, done),
+            static (json, result) => QueueJson.Cleared(json, result.Change));
+    }
+
+    public HttpError? ClearFailed(HttpRequest request) => ReadIds(request, out HashSet<EventId>? only) ?? Change(
+        request,
+        (queues, done) => queues.ClearFailed(request.Name, done, only),
+        static (json, result) => QueueJson.Cleared(json, result.Change));
+
+    public HttpError? Delete(HttpRequest request) =>
+        Change(request, (queues, done) => queues.Delete(request.Name, done));
+
+    public HttpError? SetDraining(HttpRequest request, bool isDraining) =>
+        Change(request, (queues, done) => queues.SetDraining(isDraining, done), (json, _) => WriteNode(json));
+
+    public HttpError? SkipHandler(HttpRequest request)
+    {
+        string command = request.Parameters.Take("command").ToString();
+        return request.Parameters.Rest() ?? ControlEndpoints.Missing(command.Length == 0, "command") ?? Change(
+            request,
+            (queues, done) => queues.SkipHandler(command, done),
+            static (json, result) => QueueJson.Skipped(json, result.Change.Count, result.Names));
+    }
+
+    /// <param name="ids">Those in the body, one on each line; null without a body.</param>
+    private static HttpError? ReadIds(HttpRequest request, out HashSet<EventId>? ids)
+    {
+        ids = null;
+        if (request.Body is null)
+        {
+            return null;
+        }
+
+        ids = [];
+        foreach (string line in Encoding.UTF8.GetString(request.Body).TrimEnd().Split('\n'))
+        {
+            if (!EventId.TryParse(line.Trim(), out EventId id))
+            {
+                return new HttpError(400, "the body must be empty, or have one job ID on each line");
+            }
+
+            ids.Add(id);
+        }
+
+        return null;
+    }
+
+    private static HttpError? ErrorOf(Refusal? refusal) => refusal?.Kind switch
+    {
+        null => null,
+        RefusalKind.InvalidId => new(400, "the job ID is not valid"),
+        RefusalKind.Unknown => new(404, refusal.Text),
+        RefusalKind.NotJoined => new(503, refusal.Text),
+        _ => new(409, refusal.Text),
+    };
+
+    // To drop work that may still succeed takes the same right as to skip the events of a handler. But a job that any
+    // local user may send, any local user may call off.
+    private bool NeedsControl(JobInfo? job) =>
+        job is { Phase: not JobPhase.Failed } && (gate.IsLocked || !open.Includes(job.Event));
+
+    private QueueOperations Queues(HttpRequest request) => new(agent, "over HTTP by " + request.Session.ClientText);
+
+    private JsonWriter BeginList(HttpRequest request) => QueueJson.BeginList(new(), Queues(request).NotReadyReason);
+
+    private JsonWriter WriteNode(JsonWriter json) =>
+        QueueJson.Node(json, Jobs.IsDraining, Jobs.HeldCount, Jobs.PauseOf(agent.Clock));
+
+    /// <summary>Begins a change unless a parameter is left over, and answers with its result.</summary>
+    /// <param name="describe">Adds the keys of the answer, given the result.</param>
+    private HttpError? Change(
+        HttpRequest request, Action<QueueOperations, Action<QueueResult>> begin,
+        Action<JsonWriter, QueueResult>? describe = null)
+    {
+        if (request.Parameters.Rest() is { } mistake)
+        {
+            return mistake;
+        }
+
+        request.Hold();
+        begin(Queues(request), result =>
+        {
+            if (result.Error is { } error)
+            {
+                request.Session.Reject(
+                    result.IsRefused ? ErrorOf(result.Refusal)! : new(result.Refusal is null ? 503 : 409, error));
+                return;
+            }
+
+            JsonWriter json = new JsonWriter().BeginObject();
+            describe?.Invoke(json, result);
+            QueueJson.FailedMembers(json, [.. result.Change.FailedMembers ?? []]);
+            request.Reply(json.EndObject());
+        });
+        return null;
+    }
+}
