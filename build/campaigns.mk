@@ -227,7 +227,7 @@ compare: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/ser
 
 timed-test: prerequisites-test $(if $(SERF_BINARY),,out/serf) ## run the tests that compare times, on an idle machine; `make compare` without a filter ends with them
 	@sh build/prerequisites.sh peer
-	@status=0; for project in Serf.Core.Tests Serf.Tests Serf.Blackbox.Tests; do \
+	@status=0; for project in Serf.Cluster.Tests Serf.Tests Serf.Blackbox.Tests; do \
 	  SERF_BINARY='$(abspath $(NATIVE))' sh build/test.sh tests/$$project -explicit only -parallelMode none || status=1; \
 	done; exit $$status
 

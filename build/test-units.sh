@@ -1,6 +1,6 @@
 #!/bin/sh
 # test-units.sh FILTER: builds the projects of the unit tests, and runs those tests that match the filter. The last line
-# counts the passed, failed and skipped tests of all projects. WITHOUT names a project to leave out.
+# counts the passed, failed and skipped tests of all projects. WITHOUT=core leaves out those of the core.
 set -eu
 
 cd "$(dirname "$0")/.."
@@ -13,7 +13,6 @@ dotnet build tests/unit.slnf --nologo -v quiet >"$logs/build" 2>&1 || { cat "$lo
 
 # run PROJECT THREADS
 run() {
-    [ "$1" != "${WITHOUT:-}" ] || return 0
     { sh build/test.sh "artifacts/bin/$1/debug/$1" --filter "$filter" -maxThreads "$2" || : >"$logs/$1.failed"; } |
         tee "$logs/$1.log"
 }
@@ -26,7 +25,12 @@ run() {
     [ "$filter" = Category=Long ] || run Serf.Compare.Tests default
 } &
 run Serf.Tests default
-run Serf.Core.Tests default
+if [ "${WITHOUT:-}" != core ]; then
+    # All at once, so that no processor is idle while a project finishes its last class.
+    for project in Gossip Cluster Jobs Deploys Once Core; do
+        run "Serf.$project.Tests" default &
+    done
+fi
 wait
 
 cat "$logs"/*.log | awk -v broken="$(find "$logs" -name '*.failed' | wc -l)" -f build/totals.awk

@@ -1,6 +1,6 @@
 using System;
-using Serf.Core.Tests.Wire;
 using Serf.Fuzz.Engine;
+using Serf.Gossip.Tests.Wire;
 using Serf.Wire.Codec;
 using Serf.Wire.Messages;
 

@@ -5,7 +5,7 @@ using System.IO.Hashing;
 using System.Linq;
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using Serf.Core.Tests.Vectors;
+using Serf.Fixtures;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
 using Serf.Wire.Codec;

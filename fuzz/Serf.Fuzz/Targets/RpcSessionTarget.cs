@@ -4,7 +4,7 @@ using System.Linq;
 using System.Text.Json;
 using Serf.Cluster.Members;
 using Serf.Core.Tests.Rpc;
-using Serf.Core.Tests.Vectors;
+using Serf.Fixtures;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
 using Serf.Rpc.Server;

@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text.Json;
-using Serf.Core.Tests.Vectors;
+using Serf.Fixtures;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
 using Serf.Wire.Codec;

@@ -4,7 +4,7 @@ using System.Linq;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Serf.Blackbox.Harness;
-using Serf.Core.Tests.Vectors;
+using Serf.Fixtures;
 using Xunit;
 
 namespace Serf.Blackbox.Compatibility;

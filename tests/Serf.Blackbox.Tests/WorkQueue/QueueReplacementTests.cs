@@ -394,7 +394,7 @@ public sealed class QueueReplacementTests : QueueTest
     /// <returns>The flag that keeps its old events.</returns>
     private string KeptStore(string node)
     {
-        string kept = Path.Combine(Binaries.RepositoryRoot(), "tests/Serf.Core.Tests/Cluster/Store/version1-queue");
+        string kept = Path.Combine(Binaries.RepositoryRoot(), "tests/Serf.Cluster.Tests/Store/version1-queue");
         string store = Directory.CreateDirectory(PathOf(node + "-events")).FullName;
         Array.ForEach(Directory.GetFiles(kept), file => File.Copy(file, Path.Combine(store, Path.GetFileName(file))));
         return $"-config-file={Write("old.json", """{"event_store_age": "800000h"}""")}";

@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Core.Tests.Cluster;
+using Serf.Fixtures;
 using Serf.Hosts;
 using Serf.Primitives;
 using Xunit;

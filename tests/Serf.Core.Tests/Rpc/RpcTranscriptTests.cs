@@ -6,7 +6,7 @@ using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
 using Serf.Cluster.Queries;
 using Serf.Coordinates;
-using Serf.Core.Tests.Vectors;
+using Serf.Fixtures;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;

@@ -2,7 +2,7 @@ using System;
 using System.IO;
 using System.Linq;
 using System.Reflection;
-using Serf.Core.Tests.Tidy;
+using Serf.Fixtures;
 using Serf.Simulation.Reports;
 using Xunit;
 

@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Members;
-using Serf.Core.Tests.Cluster;
+using Serf.Fixtures;
 using Serf.Primitives;
 using Serf.Simulation.Network;
 using Serf.Swim;

@@ -2,6 +2,7 @@ using System;
 using System.Linq;
 using Serf.Cluster.Health;
 using Serf.Cluster.Signing;
+using Serf.Fixtures;
 using Serf.Jobs.WorkQueue;
 using Serf.Simulation.Agents;
 using Xunit;

@@ -1,5 +1,6 @@
 using System.Collections.Generic;
 using System.Text.RegularExpressions;
+using Serf.Fixtures;
 
 namespace Serf.Core.Tests.Tidy;
 

@@ -4,6 +4,7 @@ using System.IO;
 using System.Linq;
 using System.Text;
 using System.Text.RegularExpressions;
+using Serf.Fixtures;
 using Xunit;
 
 namespace Serf.Core.Tests.Tidy;

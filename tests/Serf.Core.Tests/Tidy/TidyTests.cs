@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using System.Xml.Linq;
+using Serf.Fixtures;
 using Xunit;
 
 namespace Serf.Core.Tests.Tidy;

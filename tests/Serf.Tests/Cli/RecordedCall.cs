@@ -1,6 +1,6 @@
 using System;
 using System.Text.Json;
-using Serf.Core.Tests.Vectors;
+using Serf.Fixtures;
 using Xunit;
 
 namespace Serf.Tests.Cli;

@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Reflection;
 using Serf.Cluster.Members;
-using Serf.Core.Tests.Vectors;
+using Serf.Fixtures;
 using Serf.Tests.Agent.Configuration;
 using Serf.Tests.Cli.Commands;
 using Xunit;

@@ -31,7 +31,7 @@ imports() {
 
 case $part in
 short)
-    if ! imports sodium "$from/serf.dll" || imports libc "$from/serf.dll" "$from/Serf.Core.dll"; then
+    if ! imports sodium "$from/serf.dll" || imports libc "$from/serf.dll" "$from"/Serf.*.dll; then
         echo "FAILED: the client must import libsodium, and not the C library" >&2
         exit 1
     fi

@@ -5,6 +5,7 @@ using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
+using Serf.Fixtures;
 using Serf.Primitives;
 using Serf.Simulation.Stores;
 using Serf.Swim;

@@ -8,7 +8,7 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Discovery;
 using Serf.Agent.Lifecycle;
 using Serf.Cluster;
-using Serf.Core.Tests.Vectors;
+using Serf.Fixtures;
 using Serf.Host;
 using Serf.Primitives;
 using Serf.Swim;

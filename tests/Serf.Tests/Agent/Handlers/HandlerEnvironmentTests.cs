@@ -5,7 +5,7 @@ using System.Text;
 using Serf.Agent.Handlers;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
-using Serf.Core.Tests;
+using Serf.Fixtures;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 using Xunit;

@@ -7,7 +7,7 @@ using System.Text.Json;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
-using Serf.Core.Tests.Vectors;
+using Serf.Fixtures;
 using Serf.Primitives;
 using Serf.Swim.Membership;
 using Serf.Wire.Messages;

@@ -4,7 +4,7 @@ using System.Globalization;
 using System.Linq;
 using System.Text;
 using Serf.Agent.Telemetry;
-using Serf.Core.Tests;
+using Serf.Fixtures;
 using Serf.Linux.Interop;
 using Serf.Primitives.Diagnostics;
 using Xunit;

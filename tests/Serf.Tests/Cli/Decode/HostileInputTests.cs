@@ -6,7 +6,7 @@ using System.Linq;
 using System.Text;
 using System.Text.Json;
 using Serf.Cli.Decode;
-using Serf.Core.Tests.Vectors;
+using Serf.Fixtures;
 using Serf.Primitives;
 using Xunit;
 

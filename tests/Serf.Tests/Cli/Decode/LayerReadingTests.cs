@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using System.Text.Json;
-using Serf.Core.Tests.Vectors;
+using Serf.Fixtures;
 using Serf.Host;
 using Serf.Primitives;
 using Serf.Wire.Crypto;

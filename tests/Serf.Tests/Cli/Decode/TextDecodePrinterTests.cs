@@ -1,7 +1,7 @@
 using System;
 using System.Linq;
 using System.Text.Json;
-using Serf.Core.Tests.Vectors;
+using Serf.Fixtures;
 using Xunit;
 
 namespace Serf.Tests.Cli.Decode;
