@@ -8,6 +8,7 @@ using Serf.Agent.Telemetry;
 using Serf.Cluster.Members;
 using Serf.Core.Tests.Rpc;
 using Serf.Fuzz.Engine;
+using Serf.Hosts.History;
 using Serf.Http;
 using Serf.Http.Endpoints;
 using Serf.Primitives;

@@ -4,6 +4,7 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Store;
 using Serf.Agent.Telemetry;
 using Serf.Host;
+using Serf.Hosts.History;
 using Serf.Http.Endpoints;
 using Serf.Net.Connections;
 using Serf.Primitives;

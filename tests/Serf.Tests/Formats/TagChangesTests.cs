@@ -3,6 +3,7 @@ using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Formats.Results;
+using Serf.Hosts.History;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 using Xunit;

@@ -5,6 +5,7 @@ using Serf.Agent.Store;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Store;
+using Serf.Hosts.History;
 using Serf.Primitives;
 
 namespace Serf.Tests.Http;
@@ -37,8 +38,7 @@ internal sealed class CompactedEvents(string jobName) : IPastEvents
 
     public void FindPosition(EventId id, Action<ulong?> found) => _events.FindPosition(id, found);
 
-    public void ReadHistory(
-        HistoryCursor place, HistoryFilter filter, Action<List<HistoryEntry>?, HistoryCursor, Instant> read) =>
+    public void ReadHistory(HistoryCursor place, HistoryFilter filter, Action<List<HistoryEntry>?, HistoryCursor> read) =>
         _events.ReadHistory(place, filter, read);
 
     private bool IsJob(UserEvent userEvent) => userEvent.Name.ToString() == jobName;

@@ -8,6 +8,7 @@ using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Core.Tests.Rpc;
 using Serf.Host;
+using Serf.Hosts.History;
 using Serf.Http;
 using Serf.Http.Endpoints;
 using Serf.Primitives;

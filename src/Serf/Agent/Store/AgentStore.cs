@@ -11,6 +11,7 @@ using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Repair;
 using Serf.Host;
+using Serf.Hosts;
 using Serf.Once;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -21,7 +22,7 @@ namespace Serf.Agent.Store;
 /// The event store of an agent: its files, the thread that waits for their disk, and the checkpoints of
 /// handlers. The node hands work to the thread and does not wait.
 /// </summary>
-internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
+internal sealed class AgentStore : HostStore
 {
     private const string Prefix = "Failed to set up the event store: ";
 
@@ -41,10 +42,10 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
     private Instant _notedAt = Instant.LongAgo;
 
     private AgentStore(StoreDirectory directory, string path, EventStore store, ILog agentLog)
+        : base(store)
     {
         ILog log = store.Options.IsDefault ? new DiskErrorFilter(agentLog, store) : agentLog;
         _directory = directory;
-        Events = store;
         _thread = new WorkerThread<StoreWork>("events", Handle);
         Checkpoints = new CheckpointDirectory(path, store.End, log);
         if (store.IsDisplaced)
@@ -61,12 +62,9 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
             log);
     }
 
-    /// <summary>Used by the thread only, once <see cref="Start"/> was called.</summary>
-    public EventStore Events { get; }
-
     public CheckpointDirectory Checkpoints { get; }
 
-    public VoteStore Votes { get; }
+    public override VoteStore Votes { get; }
 
     /// <summary>Checks whether the directory exists or can be created, without creating it.</summary>
     /// <exception cref="SerfException">With the text of <see cref="Open"/>.</exception>
@@ -138,90 +136,7 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
         _thread.Start();
     }
 
-    public void Run(StoreWork work) => _thread.Add(work);
-
-    /// <summary>The node has written the event before it delivers it.</summary>
-    public ulong Add(UserEvent userEvent, long now)
-    {
-        if (userEvent.Signature is not null)
-        {
-            RecordSigner(userEvent);
-        }
-
-        return userEvent.Position;
-    }
-
-    public void AddClosing(UserEvent closing, long now)
-    {
-        Record(record => EventRecord.Write(closing, now, record, StoreRecord.ClosingKind));
-        _ = Add(closing, now);
-    }
-
-    public void Add(HistoryEntry entry)
-    {
-        // Runs are written with their output, by the other method. The node writes completions itself.
-        if (entry.IsOfQuery || (!entry.IsOfRun && entry.Kind != HistoryEntry.Done))
-        {
-            Record(entry);
-        }
-    }
-
-    /// <summary>Writes the result of a handler after the last event. Any thread.</summary>
-    public void Add(EventId id, HandlerResult result) => Record(record => AuxiliaryRecords.Write(id, result, record));
-
-    public void Read(ulong position, Action<IReadOnlyList<UserEvent>, ulong, ulong> read) =>
-        ((IStoreRunner)this).ReadFrom(position, read);
-
-    public void FindLast(int count, Action<ulong> found) => Run((store, _) =>
-    {
-        ulong position = store.End - Math.Min(store.End - store.Start, (ulong)count);
-        return _ => found(position);
-    });
-
-    public void FindLastOfNames(ulong from, int count, int nameCount, Action<List<ulong>, ulong> found) =>
-        Run((store, _) =>
-        {
-            List<ulong> positions = store.FindLastOfNames(from, count, nameCount);
-            ulong end = store.End;
-            return _ => found(positions, end);
-        });
-
-    public void FindPosition(EventId id, Action<ulong?> found) =>
-        FindRuns(id, (userEvent, _) => found(userEvent?.Position));
-
-    public void FindEvent(EventId id, Action<UserEvent?> found) => FindRuns(id, (userEvent, _) => found(userEvent));
-
-    public void FindRuns(
-        EventId id, Action<UserEvent?, List<HandlerResult>> found) => Run((store, _) =>
-    {
-        List<HandlerResult> results = [];
-        UserEvent? userEvent = store.Find(id, results);
-        return _ => found(userEvent, results);
-    });
-
-    public void FindVersions(EventVersions versions, Action done) => Run((store, _) =>
-    {
-        versions.RunHere = store.FindNewerRun(versions.Retried, versions.Add);
-        return _ => done();
-    });
-
-    public void ReadHistory(
-        HistoryCursor place, HistoryFilter filter, Action<List<HistoryEntry>?, HistoryCursor, Instant> read) =>
-        Run((store, _) =>
-        {
-            List<HistoryEntry> entries = [];
-            HistoryCursor next = place;
-            bool isThere = store.ReadNext(ref next, filter, entries);
-            return now => read(isThere ? entries : null, next, now);
-        });
-
-    /// <summary>Does work that waits for the disk, when the events so far have reached it.</summary>
-    public void Run(Action work) => Run((store, wallTime) =>
-    {
-        _ = store.Sync();
-        work();
-        return null;
-    });
+    public override void Run(StoreWork work) => _thread.Add(work);
 
     /// <summary>
     /// The node has stopped. Waits until everything so far is written, for a limited time. From then on, a new agent
@@ -238,6 +153,21 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
     /// <param name="millisecondsMax">The longest wait.</param>
     public void Close(int millisecondsMax = Limits.SnapshotCloseMillisecondsMax) =>
         _ = _thread.Stop(TimeSpan.FromMilliseconds(millisecondsMax));
+
+    protected override void Record(Action<ByteBuffer> write)
+    {
+        bool mustWake;
+        lock (_notes)
+        {
+            mustWake = _notes.Length == 0 && !_isGathering;
+            write(_notes);
+        }
+
+        if (mustWake)
+        {
+            Run(static (_, _) => null);
+        }
+    }
 
     private static StoreOptions OptionsOf(AgentOptions options, bool isDefault, ushort port) => new()
     {
@@ -268,27 +198,6 @@ internal sealed class AgentStore : IPastEvents, IStoredResults, IStoreRunner
         string? error = work();
         return now => onCompleted(error, now);
     });
-
-    // A method of its own, so that the other entries allocate no closure.
-    private void Record(HistoryEntry entry) => Record(record => AuxiliaryRecords.Write(entry, record));
-
-    private void RecordSigner(UserEvent signed) =>
-        Record(record => AuxiliaryRecords.WriteSigner(signed.Id, signed.Admission?.Signer?.Name ?? "", record));
-
-    private void Record(Action<ByteBuffer> write)
-    {
-        bool mustWake;
-        lock (_notes)
-        {
-            mustWake = _notes.Length == 0 && !_isGathering;
-            write(_notes);
-        }
-
-        if (mustWake)
-        {
-            Run(static (_, _) => null);
-        }
-    }
 
     /// <returns>Whether they come densely. The thread then looks for more without being woken.</returns>
     private bool WriteNotes()

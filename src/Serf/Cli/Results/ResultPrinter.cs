@@ -5,6 +5,7 @@ using Serf.Cli.Client;
 using Serf.Cli.Files;
 using Serf.Cli.Formatting;
 using Serf.Cli.Signing;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Formats.Json;

@@ -8,6 +8,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Formats.Json;
+using Serf.Hosts.History;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 

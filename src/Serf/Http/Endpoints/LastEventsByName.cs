@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Agent.Store;
 using Serf.Cluster;
+using Serf.Hosts.History;
 using Serf.Primitives;
 
 namespace Serf.Http.Endpoints;

@@ -2,6 +2,7 @@ using System;
 using Serf.Agent.Store;
 using Serf.Cluster;
 using Serf.Cluster.Signing;
+using Serf.Hosts.History;
 using Serf.Primitives;
 using Serf.Rpc.Server;
 using Serf.Wire.Messages;

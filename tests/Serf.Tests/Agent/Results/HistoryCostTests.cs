@@ -2,10 +2,11 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text;
-using Serf.Agent.Results;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Store.Format;
+using Serf.Host;
+using Serf.Hosts.History;
 using Serf.Http.Endpoints;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
@@ -191,7 +192,7 @@ public sealed class HistoryCostTests
     {
         Sink sink = new();
         AssertReads(
-            chunkCountMax, () => new HistorySubscriptions(_past).Read(request, sink, node is null ? null : [StoredPast.HashOf(node)]));
+            chunkCountMax, () => new HistorySubscriptions(_past, new SystemClock()).Read(request, sink, node is null ? null : [StoredPast.HashOf(node)]));
         Assert.True(sink.HasEnded);
         return sink.Entries;
     }

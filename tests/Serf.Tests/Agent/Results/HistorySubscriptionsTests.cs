@@ -1,9 +1,10 @@
 using System;
 using System.Collections.Generic;
-using Serf.Agent.Results;
 using Serf.Agent.Store;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Host;
+using Serf.Hosts.History;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Xunit;
@@ -15,7 +16,7 @@ public sealed class HistorySubscriptionsTests
     private readonly RecentEvents _past = new();
     private readonly HistorySubscriptions _book;
 
-    public HistorySubscriptionsTests() => _book = new HistorySubscriptions(_past);
+    public HistorySubscriptionsTests() => _book = new HistorySubscriptions(_past, new SystemClock());
 
     [Fact]
     public void A_follower_that_was_too_slow_gets_the_number_of_entries_that_it_has_missed()

@@ -1,10 +1,10 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Agent.Results;
 using Serf.Agent.Store;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Hosts.History;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Tests.Agent.Handlers;
@@ -76,7 +76,7 @@ public sealed class QueryHistoryTests : ILog
             past.Add(at == 2500 ? new HistoryEntry(at, "member-join", "b") : new HistoryEntry(at, HistoryEntry.Query, "up"));
         }
 
-        past.ReadHistory(default, new(since: 0), (entries, _, _) => _entries.AddRange(entries!));
+        past.ReadHistory(default, new(since: 0), (entries, _) => _entries.AddRange(entries!));
 
         Assert.Equal([1, .. Enumerable.Range(1999, 1001)], _entries.Select(entry => (int)entry.At));
     }

@@ -7,6 +7,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Repair;
+using Serf.Hosts.History;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Simulation.Stores;
@@ -75,12 +76,11 @@ internal sealed class StoredPast : IPastEvents, ILog
     public void FindLastOfNames(ulong from, int count, int nameCount, Action<List<ulong>, ulong> found) =>
         found(Store.FindLastOfNames(from, count, nameCount), Store.End);
 
-    public void ReadHistory(
-        HistoryCursor place, HistoryFilter filter, Action<List<HistoryEntry>?, HistoryCursor, Instant> read)
+    public void ReadHistory(HistoryCursor place, HistoryFilter filter, Action<List<HistoryEntry>?, HistoryCursor> read)
     {
         List<HistoryEntry> entries = [];
         bool isThere = Store.ReadNext(ref place, filter, entries);
-        read(isThere ? entries : null, place, default);
+        read(isThere ? entries : null, place);
     }
 
     ulong IPastEvents.Add(UserEvent userEvent, long now) => throw new NotSupportedException();

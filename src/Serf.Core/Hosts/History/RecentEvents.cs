@@ -3,10 +3,9 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Store;
-using Serf.Host;
 using Serf.Primitives;
 
-namespace Serf.Agent.Store;
+namespace Serf.Hosts.History;
 
 /// <summary>The last events in memory, on a node without an event store.</summary>
 internal sealed class RecentEvents : IPastEvents
@@ -85,8 +84,7 @@ internal sealed class RecentEvents : IPastEvents
         found(position);
     }
 
-    public void ReadHistory(
-        HistoryCursor place, HistoryFilter filter, Action<List<HistoryEntry>?, HistoryCursor, Instant> read)
+    public void ReadHistory(HistoryCursor place, HistoryFilter filter, Action<List<HistoryEntry>?, HistoryCursor> read)
     {
         List<HistoryEntry>? entries = null;
         if (place == (filter.IsBackward ? HistoryCursor.End : default))
@@ -106,7 +104,7 @@ internal sealed class RecentEvents : IPastEvents
             entries.AddRange(queries);
         }
 
-        read(entries, filter.IsBackward ? default : new HistoryCursor(0, Chunk: 1), MonotonicClock.Now);
+        read(entries, filter.IsBackward ? default : new HistoryCursor(0, Chunk: 1));
     }
 
     private static void Keep<T>(Queue<T> items, T item)

@@ -1,12 +1,11 @@
 using System;
 using System.Collections.Generic;
-using Serf.Agent.Store;
 using Serf.Cluster.History;
 using Serf.Cluster.Store;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 
-namespace Serf.Agent.Results;
+namespace Serf.Hosts.History;
 
 /// <summary>
 /// Reads the history backward until it has the <see cref="HistoryRequest.Last"/> entries that a request asks for.
@@ -54,7 +53,7 @@ internal sealed class NewestEntries(IPastEvents past, HistoryRequest request, Li
         ReadPrevious(ended);
     }
 
-    private void ReadPrevious(Action ended) => past.ReadHistory(Start, _filter, (entries, place, _) =>
+    private void ReadPrevious(Action ended) => past.ReadHistory(Start, _filter, (entries, place) =>
     {
         if (IsAbandoned)
         {

@@ -3,11 +3,10 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
-using Serf.Host;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 
-namespace Serf.Agent.Keys;
+namespace Serf.Hosts;
 
 /// <summary>
 /// Rotates the cluster's gossip key: installs a new key, makes it primary, and removes all other keys. Each
@@ -16,7 +15,7 @@ namespace Serf.Agent.Keys;
 /// newer one, so the next rotation replaces them all. On the node's thread.
 /// </summary>
 internal sealed class KeyRotation(
-    SerfNode node, IEntropy entropy, RotateKeysRequest request, Action<string?, List<string>> onCompleted)
+    SerfNode node, IPlatform platform, RotateKeysRequest request, Action<string?, List<string>> onCompleted)
 {
     private const int KeySize = 32;
 
@@ -64,7 +63,7 @@ internal sealed class KeyRotation(
         if (!hasSpare || !EndsForAbsent("All keys stay as they are"))
         {
             byte[] key = new byte[KeySize];
-            entropy.Fill(key);
+            platform.Entropy.Fill(key);
             _new = Convert.ToBase64String(key);
             Install();
         }
@@ -152,7 +151,7 @@ internal sealed class KeyRotation(
     }
 
     private List<MemberInfo> Missing() =>
-        node.MembersWithOverdue(MonotonicClock.Now).FindAll(static member => member.IsExpected);
+        node.MembersWithOverdue(platform.Now).FindAll(static member => member.IsExpected);
 
     private static string NamesOf(List<MemberInfo> members) =>
         string.Join(", ", members.ConvertAll(static member => member.Name.ToString()));
@@ -299,7 +298,7 @@ internal sealed class KeyRotation(
             Convert.FromBase64String(key),
             report,
             (error, _, _) => answered(error, report),
-            MonotonicClock.Now);
+            platform.Now);
     }
 
     private void End(string? error) => onCompleted(error, _lines);

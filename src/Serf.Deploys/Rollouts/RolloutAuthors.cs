@@ -5,7 +5,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 
-namespace Serf.Deploys.Agent;
+namespace Serf.Deploys.Rollouts;
 
 /// <summary>
 /// Remembers who has sent the rollouts in one reader's history, so that nobody else's closing event passes as their

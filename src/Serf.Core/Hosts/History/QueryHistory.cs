@@ -6,7 +6,7 @@ using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
 
-namespace Serf.Agent.Results;
+namespace Serf.Hosts.History;
 
 /// <summary>
 /// Writes queries, and the runs of their handlers, to the history and the log

@@ -4,18 +4,18 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
-using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Server;
 
-namespace Serf.Agent.Store;
+namespace Serf.Hosts.History;
 
 /// <summary>
 /// The event store for RPC streams that can be resumed. It keeps their epoch in a file
 /// (<c>docs/protocol/event-store.md</c>), from the first such stream on. Node thread only, after its creation.
 /// </summary>
-internal sealed class StreamedEvents(AgentStore store, SerfNode node, SignatureGate gate, ILog log) : IStoredEvents
+internal sealed class StreamedEvents(HostStore store, SerfNode node, SignatureGate gate, IPlatform platform, ILog log)
+    : IStoredEvents
 {
     private const string File = "streams";
     private const byte Version = 1;
@@ -50,7 +50,7 @@ internal sealed class StreamedEvents(AgentStore store, SerfNode node, SignatureG
         node.ReviewStored(userEvent);
         if (userEvent is { Command: null, Admission: not null })
         {
-            userEvent.Admission = gate.Review(userEvent, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+            userEvent.Admission = gate.Review(userEvent, platform.WallTime);
         }
     }
 
@@ -66,7 +66,7 @@ internal sealed class StreamedEvents(AgentStore store, SerfNode node, SignatureG
     private ulong Renew()
     {
         Span<byte> random = stackalloc byte[sizeof(ulong)];
-        Libc.FillRandom(random);
+        platform.Entropy.Fill(random);
         _epoch = BinaryPrimitives.ReadUInt64LittleEndian(random) | 1;
         Save();
         return _epoch;

@@ -1,11 +1,10 @@
 using System;
-using Serf.Agent.Handlers;
 using Serf.Cluster;
 using Serf.Cluster.Results.Output;
 using Serf.Host;
 using Serf.Primitives;
 
-namespace Serf.Agent.Results;
+namespace Serf.Agent.Handlers.Output;
 
 /// <summary>Lets the node read output, which belongs to the handler thread.</summary>
 internal sealed class OutputReader(HandlerRunner handlers, NodeLoop loop) : IOutputStore

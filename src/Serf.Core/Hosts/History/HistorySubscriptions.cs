@@ -1,26 +1,23 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Agent.Store;
 using Serf.Cluster;
 using Serf.Cluster.Delivery;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
-using Serf.Deploys.Agent;
-using Serf.Host;
-using Serf.Hosts;
-using Serf.Jobs.Agent;
+using Serf.Deploys.Rollouts;
+using Serf.Jobs.Results;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 
-namespace Serf.Agent.Results;
+namespace Serf.Hosts.History;
 
 /// <summary>
 /// The clients that read the history: what has happened, and for some of them what happens next. Node thread
 /// only.
 /// </summary>
-internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate = null) : ILoopTimer
+internal sealed class HistorySubscriptions(IPastEvents past, IHostClock clock, SignatureGate? gate = null) : ILoopTimer
 {
     // Delay before more is sent to a slow client.
     private static readonly TimeSpan _delay = TimeSpan.FromMilliseconds(20);
@@ -45,7 +42,7 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
             reader.Follow(entry);
             if (reader.IsWaiting && _nextAt == Instant.Never)
             {
-                _nextAt = MonotonicClock.Now + _delay;
+                _nextAt = clock.Now + _delay;
             }
         }
     }
@@ -86,7 +83,7 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
                 return;
             }
 
-            RemoteRuns remote = new(node, member.ToString(), past, request, _later.Enqueue, collected =>
+            RemoteRuns remote = new(node, member.ToString(), past, request, clock, _later.Enqueue, collected =>
             {
                 _remotes.Remove(sink);
                 runs.AddRange(collected);
@@ -107,7 +104,7 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
             request = request with { Since = 0, Follow = false, Last = 0 };
         }
 
-        Reader reader = new(request, sink, nodes, new(added ?? []), gate);
+        Reader reader = new(request, sink, nodes, new(added ?? []), clock, gate);
         _readers.Add(reader);
         _isFollowed |= request.Follow;
         if (request.Last == 0)
@@ -182,7 +179,7 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
     private void ReadNext(Reader reader) => past.ReadHistory(
         reader.Place,
         reader.Filter,
-        (entries, place, now) =>
+        (entries, place) =>
         {
             if (!_readers.Contains(reader))
             {
@@ -202,7 +199,7 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
             else
             {
                 reader.IsPaused = true;
-                _nextAt = now + _delay;
+                _nextAt = clock.Now + _delay;
             }
         });
 
@@ -218,13 +215,14 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
 
     /// <summary>One client that reads the history.</summary>
     private sealed class Reader(
-        HistoryRequest request, IHistorySink sink, List<uint>? nodes, Queue<HistoryEntry> added, SignatureGate? gate)
+        HistoryRequest request, IHistorySink sink, List<uint>? nodes, Queue<HistoryEntry> added, IHostClock clock,
+        SignatureGate? gate)
     {
         private readonly RecentJobs? _jobs = nodes is not null && request.Folds ? new() : null;
         private readonly RolloutAuthors _authors = new(gate);
 
         // The store may have an earlier time for an event than its delivery.
-        private readonly long _startedAt = DateTimeOffset.UtcNow.AddMinutes(-1).ToUnixTimeMilliseconds();
+        private readonly long _startedAt = clock.WallTime - TimeSpan.MillisecondsPerMinute;
 
         // Events that have the wanted name.
         private readonly RecentSet<EventId> _events = new(Limits.HistoryKeyCountMax);
@@ -306,7 +304,7 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
 
             if (_missedCount > 0 && _past is null)
             {
-                Sink.Add(HistoryEntry.OfGap(_missedCount, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
+                Sink.Add(HistoryEntry.OfGap(_missedCount, clock.WallTime));
                 _missedCount = 0;
             }
 

@@ -1,15 +1,13 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
-using Serf.Agent.Store;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
-using Serf.Host;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 
-namespace Serf.Agent.Results;
+namespace Serf.Hosts.History;
 
 /// <summary>
 /// Collects the runs of another node for a history. It reads the last events of this node's history, and
@@ -18,7 +16,7 @@ namespace Serf.Agent.Results;
 /// <param name="post">Does work on the node's thread, later.</param>
 /// <param name="collected">Receives the runs in chronological order.</param>
 internal sealed class RemoteRuns(
-    SerfNode node, string member, IPastEvents past, HistoryRequest request, Action<Action> post,
+    SerfNode node, string member, IPastEvents past, HistoryRequest request, IHostClock clock, Action<Action> post,
     Action<List<HistoryEntry>> collected)
     : IResultSink
 {
@@ -42,7 +40,7 @@ internal sealed class RemoteRuns(
 
     public void Begin() => _events.Find(() =>
     {
-        _end = MonotonicClock.Now + _limit;
+        _end = clock.Now + _limit;
         post(AskNext);
     });
 
@@ -76,7 +74,7 @@ internal sealed class RemoteRuns(
 
     private void AskNext()
     {
-        Instant now = MonotonicClock.Now;
+        Instant now = clock.Now;
         _report = null;
 
         // All are asked even if only the newest entries are wanted: the newest run may be a retry of the oldest event.
@@ -98,7 +96,7 @@ internal sealed class RemoteRuns(
         if (_events.Found.Count - _askedCount + _events.OlderCount is > 0 and long count)
         {
             _runs.Insert(0, new HistoryEntry(
-                _runs.Count > 0 ? _runs[0].At : DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+                _runs.Count > 0 ? _runs[0].At : clock.WallTime,
                 HistoryEntry.Gap,
                 count.ToString(CultureInfo.InvariantCulture),
                 Detail: "the runs of this many events are missing: " + reason));

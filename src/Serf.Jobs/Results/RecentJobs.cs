@@ -3,7 +3,7 @@ using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Primitives;
 
-namespace Serf.Jobs.Agent;
+namespace Serf.Jobs.Results;
 
 /// <summary>
 /// Gives a completion the name and the payload of its job, for a reader of the history who does not get the jobs.

@@ -7,7 +7,7 @@ using Serf.Deploys.Kept;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
-namespace Serf.Formats.Results;
+namespace Serf.Hosts.History;
 
 /// <summary>Tells the history which tags a member has changed (<c>docs/protocol/commands.md#history</c>).</summary>
 internal sealed class TagChanges

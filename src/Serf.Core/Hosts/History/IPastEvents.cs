@@ -5,7 +5,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Store;
 using Serf.Primitives;
 
-namespace Serf.Agent.Store;
+namespace Serf.Hosts.History;
 
 /// <summary>
 /// The user events that this node has received so far, the runs of its handlers, and changes of members. Each
@@ -55,6 +55,5 @@ internal interface IPastEvents
     /// <param name="place">The default to begin with; backward, <see cref="HistoryCursor.End"/>.</param>
     /// <param name="filter">The entries that it does not admit may be left out.</param>
     /// <param name="read">Receives the next entries, or null at the end, and the place behind them.</param>
-    void ReadHistory(
-        HistoryCursor place, HistoryFilter filter, Action<List<HistoryEntry>?, HistoryCursor, Instant> read);
+    void ReadHistory(HistoryCursor place, HistoryFilter filter, Action<List<HistoryEntry>?, HistoryCursor> read);
 }

@@ -1,8 +1,7 @@
 using System;
-using Serf.Cluster.Handlers;
 using Serf.Primitives.Text;
 
-namespace Serf.Formats.Results;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>Short descriptions of the outcome of a run.</summary>
 internal static class HandlerText
