@@ -9,7 +9,7 @@ using Serf.Wire.Crypto;
 namespace Serf.Cluster;
 
 /// <summary>
-/// The effects of a <see cref="SerfNode"/> on its host, in addition to those of its
+/// The effects of a <see cref="ClusterNode"/> on its host, in addition to those of its
 /// <see cref="Swim.SwimNode"/>. Calls come on the node's thread. They must not call the node, except where a
 /// method allows it.
 /// </summary>
@@ -63,7 +63,7 @@ internal interface ISerfEffects
 
     /// <summary>
     /// Asks for the configured join addresses. The host resolves them and passes them to
-    /// <see cref="SerfNode.JoinSeeds"/> later. Only called with <see cref="SerfOptions.HasSeeds"/>.
+    /// <see cref="ClusterNode.JoinSeeds"/> later. Only called with <see cref="SerfOptions.HasSeeds"/>.
     /// </summary>
     void SeedsWanted()
     {
@@ -108,6 +108,9 @@ internal interface ISerfEffects
 internal interface IDataIdentity
 {
     void ChangeId(ulong id);
+
+    /// <summary>The data names this node as one that has had data of its own.</summary>
+    bool KnowsDataOf(ByteString node);
 }
 
 /// <summary>A call of the host has ended. The host may call the node from here.</summary>

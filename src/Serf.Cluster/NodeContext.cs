@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Globalization;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Snapshot;
@@ -57,6 +58,9 @@ internal sealed class NodeContext
 
     public IPartObserver Observer { get; }
 
+    /// <summary>An extension may set this while it is constructed.</summary>
+    public IQueueDirectory Queues { get; set; } = new NoQueues();
+
     public ILog Log { get; }
 
     public IMetrics Metrics { get; }
@@ -102,9 +106,9 @@ internal sealed class NodeContext
     /// <summary>The node is neither leaving nor shut down.</summary>
     public bool IsAlive => State == LifecycleState.Alive;
 
-    public static string Text(ulong value) => value.ToString(System.Globalization.CultureInfo.InvariantCulture);
-
     public bool HasLaterWork => _later.Count > 0;
+
+    public static string Text(ulong value) => value.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>
     /// Runs <paramref name="work"/> when no other call is in progress. The gossip layer reports in the middle

@@ -439,7 +439,7 @@ internal sealed class UserEvent : SerfEvent
     }
 }
 
-/// <summary>A query that this node may answer, once, with <see cref="SerfNode.Respond"/>.</summary>
+/// <summary>A query that this node may answer, once, with <see cref="ClusterNode.Respond"/>.</summary>
 internal sealed class QueryEvent(
     ulong lamportTime, uint id, ByteString name, byte[]? payload, ByteString sourceNode, NodeAddress source,
     byte relayFactor, Instant deadline)

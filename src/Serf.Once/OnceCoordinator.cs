@@ -5,6 +5,7 @@ using Serf.Cluster;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
+using Serf.Wire.Messages;
 
 namespace Serf.Once;
 
@@ -12,7 +13,7 @@ namespace Serf.Once;
 /// <c>serf once</c> on a node (<c>docs/protocol/once.md</c>). It makes the parts of this directory, and
 /// passes them the calls of clients and the messages of members.
 /// </summary>
-internal sealed class OnceCoordinator : NodePart
+internal sealed class OnceCoordinator : NodePart, INodeExtension
 {
     /// <summary>Winners that may give a key back. After them it stays taken.</summary>
     public const int InstanceCountMax = 255;
@@ -41,10 +42,14 @@ internal sealed class OnceCoordinator : NodePart
     private readonly NodePart[] _parts;
     private Instant _savedAt;
 
-    public OnceCoordinator(
-        NodeContext node, IMemberView members, AbsentMembers absent, OutdatedMembers outdated, PeerClient peers)
-        : base(node)
+    public OnceCoordinator(ClusterParts parts)
+        : base(parts.Context)
     {
+        NodeContext node = parts.Context;
+        IMemberView members = parts.Members;
+        AbsentMembers absent = parts.Membership.Absent;
+        OutdatedMembers outdated = parts.Membership.Outdated;
+        PeerClient peers = parts.Peers;
         _outdated = outdated;
         _peers = new OncePeers(node, members, new MemberSender(node, peers, Dispatch));
         VoteStore? store = node.Effects.Votes;
@@ -103,6 +108,8 @@ internal sealed class OnceCoordinator : NodePart
         }
     }
 
+    NodePart[] INodeExtension.PartsBeforeStore => [this];
+
     // Other members see the release only in this node's metadata.
     private bool Agrees => _peers.Find(Node.Name) is { SharesWork: true };
 
@@ -150,8 +157,7 @@ internal sealed class OnceCoordinator : NodePart
         return stats;
     }
 
-    /// <summary>A member has changed. This is first called for the node itself, at its start.</summary>
-    public void OnMemberChanged(SerfEventKind kind, ClusterMember member, Instant now)
+    void INodeExtension.OnMemberEvent(SerfEventKind kind, ClusterMember member, Instant now)
     {
         if (_runs.StartedAt == Instant.Never)
         {
@@ -196,8 +202,7 @@ internal sealed class OnceCoordinator : NodePart
         }
     }
 
-    /// <summary>A node has announced that it leaves, or was forced to. It may not be a member.</summary>
-    public void OnLeave(ReadOnlySpan<byte> name, bool isMember, Instant now)
+    void INodeExtension.OnLeaveIntent(ReadOnlySpan<byte> name, bool isMember, Instant now)
     {
         ByteString leaver = ByteString.Copy(name);
         if (!isMember || _peers.Find(leaver) is { Status: MemberStatus.Left, IsExpected: false })
@@ -212,8 +217,8 @@ internal sealed class OnceCoordinator : NodePart
         }
     }
 
-    /// <summary>The votes and the voters of earlier agents are those of another cluster.</summary>
-    public void ForgetEarlierAgents()
+    // The votes and the voters of earlier agents are those of another cluster.
+    void INodeExtension.OnClusterChanged(ulong time, Instant now)
     {
         if (_voting is not null)
         {
@@ -224,7 +229,7 @@ internal sealed class OnceCoordinator : NodePart
     }
 
     /// <inheritdoc cref="VoterHandover.Begin"/>
-    public void HandOver(Action<Instant> onCompleted, Instant now)
+    void INodeExtension.AfterLeave(Action<Instant> onCompleted, Instant now)
     {
         if (_voting is null)
         {
@@ -235,6 +240,7 @@ internal sealed class OnceCoordinator : NodePart
         _voting.Handover.Begin(onCompleted, now);
     }
 
+    /// <summary>Asks the voters which call may start the command of a key.</summary>
     /// <returns>Null, or the reason why the call was refused. The client gets no result then.</returns>
     public EventRejection? Begin(in OnceParameters parameters, OnceClient client, Instant now)
     {
@@ -254,7 +260,8 @@ internal sealed class OnceCoordinator : NodePart
         return error;
     }
 
-    /// <inheritdoc cref="SerfNode.ReportOnceDue"/>
+    /// <summary>A job is due whose program the client lacks. It becomes overdue unless another node runs it.</summary>
+    /// <returns>Null or the error.</returns>
     public string? ReportDue(in OnceParameters parameters)
     {
         if (ErrorOf(parameters) is { } error)
@@ -266,7 +273,10 @@ internal sealed class OnceCoordinator : NodePart
         return null;
     }
 
-    /// <inheritdoc cref="SerfNode.ReportOnceRun"/>
+    /// <summary>A client tells what has become of the command of a call that has won.</summary>
+    /// <param name="detail">The exit status, or why it could not start.</param>
+    /// <param name="isThere">False when the client is gone. Its command then counts as ended.</param>
+    /// <returns>Null, or the reason for a refusal.</returns>
     public string? Report(
         in OnceParameters parameters, OnceTicket ticket, OnceRunState state, string detail, Func<bool> isThere,
         Instant now)
@@ -293,7 +303,7 @@ internal sealed class OnceCoordinator : NodePart
         return null;
     }
 
-    /// <inheritdoc cref="SerfNode.ForgetOnceJob"/>
+    /// <summary>Ends the alarms and metrics of a job on all members, until it is called again. Frees no key.</summary>
     public ForgetResult Forget(ByteString name, Instant now)
     {
         if (name.Length is 0 or > Limits.OnceKeySizeMax)
@@ -311,7 +321,8 @@ internal sealed class OnceCoordinator : NodePart
             : ForgetResult.Refused("this agent takes no part in 'serf once'. Use another member");
     }
 
-    /// <inheritdoc cref="SerfNode.BeginVoterReset"/>
+    /// <summary>Makes new voters from the live members, if no majority of the present ones answers.</summary>
+    /// <param name="onCompleted">Receives null or the error, and the names of the voters.</param>
     public void BeginReset(Action<string?, string> onCompleted, Instant now)
     {
         if (_voting is null || !Agrees)
@@ -329,8 +340,9 @@ internal sealed class OnceCoordinator : NodePart
         _voting.Bootstrap.BeginReset(onCompleted, now);
     }
 
-    /// <returns>False if the message cannot be decoded.</returns>
-    public bool HandleMessage(ReadOnlySpan<byte> body, Instant now)
+    bool INodeExtension.Owns(SerfMessageType type) => type == SerfMessageType.Once;
+
+    bool INodeExtension.HandleMessage(SerfMessageType type, ReadOnlySpan<byte> body, Instant now)
     {
         // Only members get answers. Otherwise a forged request could direct them at a victim.
         OnceMessage? message = OnceMessage.Read(body, out ReadOnlySpan<byte> name);
@@ -342,8 +354,7 @@ internal sealed class OnceCoordinator : NodePart
         return message is not null;
     }
 
-    /// <returns>False if the message is no request.</returns>
-    public bool HandleCall(ReadOnlySpan<byte> body, IncomingCall call)
+    bool INodeExtension.HandleCall(SerfMessageType type, ReadOnlySpan<byte> body, IncomingCall call, Instant _)
     {
         OnceMessage? request = OnceMessage.Read(body, out ReadOnlySpan<byte> sender);
         if (request is not (VotePull or BallotRequest or VoterStatus))

@@ -280,6 +280,8 @@ internal sealed class VoteStore : IDataIdentity
         _journal.Flush();
     }
 
+    bool IDataIdentity.KnowsDataOf(ByteString node) => Voters.Contains(node);
+
     /// <summary>This node has the votes that it needs for the current set.</summary>
     public void RecordReady()
     {

@@ -94,7 +94,7 @@ internal sealed class VoterBootstrap(
         }
     }
 
-    /// <inheritdoc cref="SerfNode.BeginVoterReset"/>
+    /// <inheritdoc cref="OnceCoordinator.BeginReset"/>
     public void BeginReset(Action<string?, string> onCompleted, Instant now)
     {
         if (_reset is not null)

@@ -41,7 +41,7 @@ internal sealed class DelayScenario : AgentObserver
     public Instant Now => Cluster.World.Now;
 
     public static QueueSummary SummaryOn(Machine machine) =>
-        machine.Agent!.Host.Serf.Jobs.Summarize(Queue, machine.Agent.Now)!;
+        machine.Agent!.Host.Serf.Jobs.Queues.Summarize(Queue, machine.Agent.Now)!;
 
     public static EventTarget Target(double delay, params Machine[] nodes) =>
         EventTarget.Of([.. nodes.Select(static one => ByteString.FromText(one.Name))], [])

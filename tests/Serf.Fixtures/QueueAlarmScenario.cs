@@ -65,12 +65,12 @@ internal sealed class QueueAlarmScenario : AgentObserver
 
     public int FailureCount { get; private set; }
 
-    public int OpenCount => Sender.Agent!.Host.Serf.Jobs.CountOpen(Queue);
+    public int OpenCount => Sender.Agent!.Host.Serf.Jobs.Queues.CountOpen(Queue);
 
     /// <summary>The jobs are numbered from 0.</summary>
     public static int NumberOf(SimRun run) => BitConverter.ToInt32(run.Event.Payload);
 
-    public static List<Alarm> AlarmsOn(SimAgent agent) => QueueAlarms.Of(agent.Host.Serf.QueueConditions(agent.Now));
+    public static List<Alarm> AlarmsOn(SimAgent agent) => QueueAlarms.Of(agent.Host.Serf.Jobs.WorkQueue.Conditions.List(agent.Now));
 
     public override void OnRunStarted(SimRun run)
     {

@@ -355,7 +355,7 @@ public sealed class VoterLifetimeTests
     }
 
     private static string? MissingAt(Machine machine) =>
-        machine.Agent!.Host.Serf.OnceStats().FirstOrDefault(one => one.Key == "missing_voters").Value;
+        machine.Agent!.Host.Serf.Once.Stats().FirstOrDefault(one => one.Key == "missing_voters").Value;
 
     // Adds machines, and joins all.
     private Machine[] Form(int count, NodeLifetime lifetime = NodeLifetime.Lasting)

@@ -45,20 +45,20 @@ internal sealed class NodeClients(SerfNode node, IHostClock clock, ILog log)
                 _ticket = ticket;
             }
         });
-        Tell(node.BeginOnce(parameters, client, clock.Now)?.Text);
+        Tell(node.Once.Begin(parameters, client, clock.Now)?.Text);
     }
 
     /// <summary>Reports on the command of the last call that has won.</summary>
     public void ReportRun(byte options)
     {
         OnceRunState state = (OnceRunState)(1 + (options % 3));
-        Tell(node.ReportOnceRun(_won, _ticket, state, "exit status 1", () => options < 128, clock.Now));
+        Tell(node.Once.Report(_won, _ticket, state, "exit status 1", () => options < 128, clock.Now));
     }
 
     public void ResetVoters()
     {
-        node.BeginVoterReset((error, voters) => Tell(error ?? voters), clock.Now);
-        Tell(string.Join(' ', node.OnceStats()));
+        node.Once.BeginReset((error, voters) => Tell(error ?? voters), clock.Now);
+        Tell(string.Join(' ', node.Once.Stats()));
     }
 
     /// <param name="only">The only member that is asked; empty for all.</param>

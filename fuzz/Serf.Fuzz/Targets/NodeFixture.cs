@@ -124,12 +124,12 @@ internal sealed class NodeFixture
         }
 
         _node = new SerfNode(options, swim, this, this, 1, snapshot, _store is null ? null : (_store, this));
-        _node.ConfigureJobs(hasStore ? HandlerRule.Parse("one:q=work") : [], processCountMax: 1, _now);
+        _node.Jobs.WorkQueue.Configure(hasStore ? HandlerRule.Parse("one:q=work") : [], processCountMax: 1, _now);
         Clients = new NodeClients(_node, this, this);
         if (hasStore)
         {
             _handlers = new NodeHandlers(_node, this, _itemWork.Enqueue);
-            _node.Kept.Open(new MemoryDirectory(), RunOnDisk, this, _now);
+            _node.Deploys.Kept.Open(new MemoryDirectory(), RunOnDisk, this, _now);
         }
 
         if (members is not null)
@@ -494,13 +494,13 @@ internal sealed class NodeFixture
         UserEvent job = (UserEvent)run.Event;
         FuzzException.Check(job.Name.Equals("q"u8), "a job of another queue is given");
         RunOutcome outcome = new(job.Payload is null ? null : "exit status 1");
-        _node.WorkQueue.Finish(run.Lease!, outcome, isOver: outcome.IsSuccess || run.Lease!.FailureCount > 0, _now);
+        _node.Jobs.WorkQueue.Finish(run.Lease!, outcome, isOver: outcome.IsSuccess || run.Lease!.FailureCount > 0, _now);
         WantJobs();
     }));
 
     void IJobHandler.Recall() => Note(3, default);
 
-    private void WantJobs() => _node.WorkQueue.Want(this, [ByteString.FromText("q")], 2, _now);
+    private void WantJobs() => _node.Jobs.WorkQueue.Want(this, [ByteString.FromText("q")], 2, _now);
 
     public void Write(LogLevel level, string text) => Note((uint)level, ByteText.ToBytes(text));
 

@@ -100,7 +100,7 @@ internal sealed class EarlyEvents(
     // Only now does a node without a store know whether its cluster has stores, and so can have queues.
     private ByteString NameOf(UserEvent early)
     {
-        ByteString marked = unsent is null ? node.Observer.MarkedName(early.WireName.Span) : default;
+        ByteString marked = unsent is null ? node.Queues.MarkedName(early.WireName.Span) : default;
         UserEventMessage longest = new() { LamportTime = ulong.MaxValue, Name = marked.Span, Payload = early.Payload };
         return marked.IsEmpty || WireCodec.SizeOf(longest) > Limits.UserEventSizeMax ? early.WireName : marked;
     }

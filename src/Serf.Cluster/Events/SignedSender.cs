@@ -11,11 +11,9 @@ namespace Serf.Cluster.Events;
 /// a start or a jump, the event waits until the clocks are compared, and all later ones wait behind it.
 /// </summary>
 /// <param name="refusalOf">Returns null, or why the members would refuse the event with this wire name.</param>
-/// <param name="send">Gets all other events.</param>
-internal sealed class SignedSender(
-    NodeContext node, Func<ByteString, Instant, string?> refusalOf,
-    Action<EventOrder, Action<EventReceipt, EventRejection?>, Instant> send)
-    : NodePart(node)
+/// <param name="next">Gets all other events.</param>
+internal sealed class SignedSender(NodeContext node, Func<ByteString, Instant, string?> refusalOf, IEventSender next)
+    : NodePart(node), IEventSender
 {
     // Enough for a round trip between continents. A longer wait for silent members would use up short signatures, and
     // the two seconds after which a command counts as late.
@@ -28,12 +26,11 @@ internal sealed class SignedSender(
     private Instant _unknownSince = Instant.Never;
     private bool _isClosed;
 
-    /// <inheritdoc cref="SerfNode.Send"/>
     public void Send(in EventOrder order, Action<EventReceipt, EventRejection?> onCompleted, Instant now)
     {
         if (_postponed.Count == 0 && !IsSigned(order))
         {
-            send(order, onCompleted, now);
+            next.Send(order, onCompleted, now);
             return;
         }
 
@@ -48,11 +45,13 @@ internal sealed class SignedSender(
         Advance(now);
     }
 
-    /// <summary>Ends the wait, so that no sender waits for a stopped agent.</summary>
+    public bool MayChange(ReadOnlySpan<byte> wireName, byte[]? payload) => next.MayChange(wireName, payload);
+
     public void Close(Instant now)
     {
         _isClosed = true;
         Advance(now);
+        next.Close(now);
     }
 
     public override void Advance(Instant now)
@@ -72,7 +71,7 @@ internal sealed class SignedSender(
             }
             else
             {
-                send(call.Order, call.OnCompleted, now);
+                next.Send(call.Order, call.OnCompleted, now);
             }
         }
     }

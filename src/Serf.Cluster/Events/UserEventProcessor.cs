@@ -19,6 +19,7 @@ internal sealed class UserEventProcessor(
     NodeContext node, UserEventState eventState, EarlyEvents early, EventGapDetector gaps,
     EventBufferRetention retention, IMemberView members, BroadcastQueues broadcasts, EventDispatcher dispatcher,
     EventCollisionResolver collisions, EventHandover handover, StoredDelivery? stored)
+    : IEventSender
 {
     // A stored event is assigned its time and origin after its size is checked. These values have the largest
     // encoding.
@@ -70,12 +71,16 @@ internal sealed class UserEventProcessor(
         return WireCodec.SizeOf(longest) <= Limits.UserEventSizeMax;
     }
 
+    void IEventSender.Send(in EventOrder order, Action<EventReceipt, EventRejection?> onCompleted, Instant now) => Send(
+        order.WireName.Span, order.Payload, order.Coalesce, order.Lifetime, order.IsAwaited, order.Trace,
+        (id, rejection) => onCompleted(new EventReceipt(id), rejection), now);
+
     /// <summary>Sends an event to the cluster, this node included.</summary>
     /// <param name="payload">Null for none.</param>
     /// <param name="lifetime">
     /// Seconds after which handlers no longer run for the event; 0 for no limit.
     /// </param>
-    /// <param name="onCompleted">See <see cref="SerfNode.SendUserEvent"/>.</param>
+    /// <param name="onCompleted">See <see cref="ClusterNode.SendUserEvent"/>.</param>
     public void Send(
         ReadOnlySpan<byte> name, byte[]? payload, bool coalesce, uint lifetime, bool isAwaited, ByteString trace,
         Action<EventId, EventRejection?> onCompleted, Instant now)
@@ -112,7 +117,7 @@ internal sealed class UserEventProcessor(
         }
     }
 
-    /// <summary>As <see cref="Send"/>, on a node with an event store, for a job whose delay is checked.</summary>
+    /// <summary>On a node with an event store, sends a job whose delay is checked.</summary>
     public void SendDelayed(in EventOrder order, Action<EventId, EventRejection?> onCompleted, Instant now)
     {
         UserEventMessage message = MessageOf(order);
@@ -126,7 +131,7 @@ internal sealed class UserEventProcessor(
         SendStored(marked.IsEmpty ? order : order with { WireName = marked }, onCompleted, now);
     }
 
-    /// <summary>As <see cref="Send"/>, on a node with an event store, for a job that is new by its key.</summary>
+    /// <summary>On a node with an event store, sends a job that is new by its key.</summary>
     /// <param name="keyedName">The name with its <see cref="KeyMark"/>.</param>
     public void SendKeyed(
         in EventOrder order, ByteString keyedName, Action<EventId, EventRejection?> onCompleted, Instant now)
@@ -447,7 +452,7 @@ internal sealed class UserEventProcessor(
 
         // The configured limit is HashiCorp Serf's, which has no jobs.
         UserEvent large = new(0, ByteString.Copy(message.Name), null, false);
-        if (node.Observer.IsJob(large))
+        if (node.Queues.IsJob(large))
         {
             return longestSize > Limits.UserEventSizeMax
                 ? $"job exceeds limit of {Limits.UserEventSizeMax} bytes: it has {longestSize} when encoded. A "
@@ -480,7 +485,7 @@ internal sealed class UserEventProcessor(
     // The mark does not count towards the configured limit, but no member accepts more than the protocol's.
     private ByteString MarkedName(UserEventMessage message)
     {
-        ByteString marked = node.Observer.MarkedName(message.Name);
+        ByteString marked = node.Queues.MarkedName(message.Name);
         message.Name = marked.Span;
         return marked.IsEmpty || LongestSizeOf(message) > Limits.UserEventSizeMax ? default : marked;
     }

@@ -28,25 +28,16 @@ internal sealed class FileExchange : NodePart
     // The newest event with files that replaces earlier ones, by name and target.
     private readonly Dictionary<ByteString, EventId> _newest = new(ByteString.Comparer);
 
-    /// <inheritdoc cref="FileStore" path="/param"/>
-    public FileExchange(
-        NodeContext node, IMemberView members, AbsentMembers absent, PeerClient peers,
-        Func<HashSet<ByteString>> keptFiles, Predicate<ByteString> isRemembered, Func<List<ByteString>> spareCopies,
-        Func<ByteString, JobUse> jobUseOf, Func<List<ByteString>> spareJobCopies)
+    public FileExchange(NodeContext node, IMemberView members, AbsentMembers absent, PeerClient peers)
         : base(node)
     {
         (_members, _absent, _peers) = (members, absent, peers);
-        _store = node.Effects.FileHost is { } host
-            ? new FileStore(node, host, keptFiles, jobUseOf)
-            {
-                IsRemembered = isRemembered,
-                SpareCopies = spareCopies,
-                SpareJobCopies = spareJobCopies,
-            }
-            : null;
+        _store = node.Effects.FileHost is { } host ? new FileStore(node, host, Owners) : null;
         Server = new PieceServer(node, _store);
         Uploads = new FileUploads(_store);
     }
+
+    public FileOwners Owners { get; } = new();
 
     public PieceServer Server { get; }
 
@@ -62,7 +53,7 @@ internal sealed class FileExchange : NodePart
         Instant.Min(_store?.Deadline ?? Instant.Never, Earliest(_fetches, static fetch => fetch.Deadline));
 
     /// <inheritdoc cref="FileStore.Start"/>
-    public void Start(ulong storeEnd, List<UserEvent> steps, Instant now) => _store?.Start(storeEnd, steps, now);
+    public void Start(ulong storeEnd, Instant now) => _store?.Start(storeEnd, Owners.Versions?.Steps() ?? [], now);
 
     /// <returns>Null unless this node has, or is fetching, these files.</returns>
     public FileManifest? ManifestOf(ByteString id) => _store?.Find(id)?.OfferedManifest;

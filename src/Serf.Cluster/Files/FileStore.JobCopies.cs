@@ -8,15 +8,12 @@ namespace Serf.Cluster.Files;
 // the files of a command, so they go with their last job also after a restart, unless an event has had them too.
 internal sealed partial class FileStore
 {
-    /// <summary>The IDs of the copies that give way to runs and uploads, in that order.</summary>
-    public Func<List<ByteString>> SpareJobCopies { get; init; } = static () => [];
-
     /// <summary>A job with these files has entered or left the table, or has changed its state.</summary>
     public void OnJobsChanged(ByteString id)
     {
         if (Find(id) is { } set)
         {
-            _sets.Change(set, () => set.JobUse = jobUseOf(id));
+            _sets.Change(set, () => set.JobUse = owners.UseOf(id));
         }
     }
 

@@ -158,7 +158,7 @@ internal sealed partial class FileStore
 
         // A run must go on, because it ends a job. A little more is freed, so that not each run lists all jobs.
         excess += JobRoom / 16;
-        List<FileSet> copies = IdleAmong(SpareJobCopies(), now).FindAll(other => other != set && other.IsJobCopy);
+        List<FileSet> copies = IdleAmong(owners.SpareOfQueues(), now).FindAll(other => other != set && other.IsJobCopy);
         for (int index = 0; index < copies.Count && excess > 0; index++)
         {
             excess -= copies[index].Room;
@@ -170,5 +170,5 @@ internal sealed partial class FileStore
 
     // A rollback, or the next batch, may need these files.
     private bool IsOfRollout(FileSet set) => !set.IsPayload
-        && (IsRemembered(set.Id) || _held.Contains(set.Id) || _steps.Exists(step => step.Files?.Id == set.Id));
+        && (owners.IsRemembered(set.Id) || _held.Contains(set.Id) || _steps.Exists(step => step.Files?.Id == set.Id));
 }

@@ -35,12 +35,6 @@ internal sealed partial class FileStore
     /// <summary>The sets that were looked at to make room, or to drop the files of commands.</summary>
     public long VisitCount { get; private set; }
 
-    /// <summary>Whether these files belong to an older kept version. They go for room, but not for their age.</summary>
-    public Predicate<ByteString> IsRemembered { get; init; } = static _ => false;
-
-    /// <summary>The IDs of the needed files that give way to this node's own versions, in that order.</summary>
-    public Func<List<ByteString>> SpareCopies { get; init; } = static () => [];
-
     /// <summary>When a spare copy last gave way.</summary>
     public Instant SpareDroppedAt { get; private set; } = Instant.LongAgo;
 
@@ -146,7 +140,7 @@ internal sealed partial class FileStore
         }
 
         // This may be the only copy.
-        if (set.MayBeIntact && IsNeeded(set, keptFiles()))
+        if (set.MayBeIntact && IsNeeded(set, owners.OfVersions()))
         {
             return;
         }
@@ -227,7 +221,7 @@ internal sealed partial class FileStore
 
         // The monotonic clock must agree, because the wall clock may have been set ahead.
         Drop([.. Spare(isForRun: false, now).TakeWhile(set => set.UsedAt < oldest)
-            .Where(set => set.TouchedAt + host.AgeMax <= now && !IsRemembered(set.Id))]);
+            .Where(set => set.TouchedAt + host.AgeMax <= now && !owners.IsRemembered(set.Id))]);
         _expiryAt = _sets.All.Count == 0 ? Instant.Never : now + _expiryInterval;
 
         // Other programs fill the disk too. The newest files stay for members that are down, and for the next batch.
@@ -264,12 +258,13 @@ internal sealed partial class FileStore
         int unneededCount = spare.Count;
         if (set.IsOfOwnVersion && RoomOf(spare) < lack)
         {
-            spare.AddRange(IdleAmong(SpareCopies(), now).FindAll(other => other != set && !spare.Contains(other)));
+            spare.AddRange(IdleAmong(owners.SpareOfVersions(), now)
+                .FindAll(other => other != set && !spare.Contains(other)));
         }
 
         if (!isForHolder && set.SenderCount == 0 && RoomOf(spare) < lack)
         {
-            spare.AddRange(IdleAmong(SpareJobCopies(), now).Except([set, .. spare])
+            spare.AddRange(IdleAmong(owners.SpareOfQueues(), now).Except([set, .. spare])
                 .Where(static other => other.IsJobCopy));
         }
 
@@ -396,7 +391,7 @@ internal sealed partial class FileStore
 
     private IEnumerable<FileSet> SpareAmong(IEnumerable<FileSet> sets, ulong firstNeeded, bool isLikely, Instant now)
     {
-        HashSet<ByteString> ofVersions = keptFiles();
+        HashSet<ByteString> ofVersions = owners.OfVersions();
         foreach (FileSet set in sets)
         {
             VisitCount++;
@@ -415,7 +410,7 @@ internal sealed partial class FileStore
         {
             if (set.MayBeIntact)
             {
-                ofVersions ??= keptFiles();
+                ofVersions ??= owners.OfVersions();
                 Invariant.Holds(!IsNeeded(set, ofVersions), "needed files that may be intact are never dropped");
             }
 

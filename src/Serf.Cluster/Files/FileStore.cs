@@ -8,11 +8,7 @@ namespace Serf.Cluster.Files;
 /// The files on this node's disk (<c>docs/protocol/files.md#disk</c>). It trusts nothing that it has not hashed since
 /// its start, so a crash at any step does no harm. Hashing and disk access happen on the host's disk thread.
 /// </summary>
-/// <param name="keptFiles">Returns the IDs of the files that kept versions need.</param>
-/// <param name="jobUseOf">After each change of its answer, <see cref="OnJobsChanged"/> must be called.</param>
-internal sealed partial class FileStore(
-    NodeContext node, IFileHost host, Func<HashSet<ByteString>> keptFiles, Func<ByteString, JobUse> jobUseOf)
-    : NodePart(node)
+internal sealed partial class FileStore(NodeContext node, IFileHost host, FileOwners owners) : NodePart(node)
 {
     /// <summary>No file of an event can have this name.</summary>
     public const string ManifestName = ".manifest";
@@ -46,7 +42,7 @@ internal sealed partial class FileStore(
         {
             _sets.Add(new FileSet(stored.Id)
             {
-                JobUse = jobUseOf(stored.Id),
+                JobUse = owners.UseOf(stored.Id),
                 Size = stored.Size,
                 UsedAt = stored.UsedAt,
                 LikelyEnd = storeEnd,
@@ -71,7 +67,7 @@ internal sealed partial class FileStore(
     {
         if (Find(id) is not { } set)
         {
-            set = new FileSet(id) { IsChecked = true, Uses = UsesInTable(id), JobUse = jobUseOf(id) };
+            set = new FileSet(id) { IsChecked = true, Uses = UsesInTable(id), JobUse = owners.UseOf(id) };
             _sets.Add(set);
         }
 
@@ -87,7 +83,7 @@ internal sealed partial class FileStore(
         _sets.Verify();
         foreach (FileSet set in _sets.All)
         {
-            Invariant.Holds(set.JobUse == jobUseOf(set.Id), "the store learns of each change of a job with files");
+            Invariant.Holds(set.JobUse == owners.UseOf(set.Id), "the store learns of each change of a job with files");
         }
     }
 

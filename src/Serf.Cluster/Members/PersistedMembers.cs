@@ -79,7 +79,7 @@ internal sealed class PersistedMembers(
         return isOtherMember ? stored.OwnNames.FirstOrDefault() : default;
     }
 
-    /// <inheritdoc cref="SerfNode.KeepMembers"/>
+    /// <inheritdoc cref="ClusterNode.KeepMembers"/>
     public void Open(IStateDirectory directory, string name, DiskRunner disk, ulong place, Instant now)
     {
         StateFile file = new(directory, name, new MemberFormat());

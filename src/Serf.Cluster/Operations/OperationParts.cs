@@ -46,7 +46,7 @@ internal sealed class OperationParts
     /// <summary>Whether the error says that a change has taken effect, and that its gossip has not ended.</summary>
     public static bool IsLateBroadcast(string? error) => error is ForceLeaveTimeout or TagsTimeout;
 
-    /// <inheritdoc cref="SerfNode.BeginForceLeave"/>
+    /// <inheritdoc cref="ClusterNode.BeginForceLeave"/>
     public void BeginForceLeave(ReadOnlySpan<byte> name, bool prune, CallCompleted onCompleted, Instant now)
     {
         BroadcastWaiters.Call waiting = _forceLeaves.Add(onCompleted, now);

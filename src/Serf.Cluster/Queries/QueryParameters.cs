@@ -26,7 +26,7 @@ internal sealed record QueryParameters
     public byte RelayFactor { get; init; }
 
     /// <summary>
-    /// Zero for <see cref="SerfNode.DefaultQueryTimeout"/>. A negative time ends the query at once.
+    /// Zero for <see cref="ClusterNode.DefaultQueryTimeout"/>. A negative time ends the query at once.
     /// </summary>
     public TimeSpan Timeout { get; init; }
 

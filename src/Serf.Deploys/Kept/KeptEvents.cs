@@ -256,7 +256,7 @@ internal sealed class KeptEvents : NodePart
             return null;
         }
 
-        if (!sent.IsDeploy && Node.Observer.IsQueue(sent.Name))
+        if (!sent.IsDeploy && Node.Queues.IsQueue(sent.Name))
         {
             return $"'{sent.Name}' is a work queue, and jobs cannot be kept";
         }

@@ -116,13 +116,16 @@ internal sealed class FileHandover(
     }
 
     /// <summary>Answers a member that leaves, or has got the repeat of a large job.</summary>
-    public void Respond(CopyRequest request, StreamCall call, Instant now)
+    /// <returns>False if the request cannot be decoded.</returns>
+    public bool HandleCall(ReadOnlySpan<byte> body, StreamCall call)
     {
-        List<CopyStatus> statuses =
-            request.Jobs.ConvertAll(id => _hasBegun ? CopyStatus.Refused : copies.Offer(id, now));
-        using ByteBuffer message = new();
-        new CopyResponse(copies.Progress, statuses).Write(message);
-        call.Respond(message.Written);
+        if (CopyRequest.Read(body) is not { } request)
+        {
+            return false;
+        }
+
+        Node.Later(now => Respond(request, call, now));
+        return true;
     }
 
     public override void Advance(Instant now)
@@ -154,6 +157,15 @@ internal sealed class FileHandover(
             _onClosed = null;
             Node.Later(onClosed);
         }
+    }
+
+    private void Respond(CopyRequest request, StreamCall call, Instant now)
+    {
+        List<CopyStatus> statuses =
+            request.Jobs.ConvertAll(id => _hasBegun ? CopyStatus.Refused : copies.Offer(id, now));
+        using ByteBuffer message = new();
+        new CopyResponse(copies.Progress, statuses).Write(message);
+        call.Respond(message.Written);
     }
 
     private void Resume(Instant now)

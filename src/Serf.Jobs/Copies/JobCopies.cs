@@ -16,7 +16,7 @@ namespace Serf.Jobs.Copies;
 /// (<c>docs/protocol/queue.md#files-of-jobs</c>). It fetches one at a time, so that runs can fetch too.
 /// </summary>
 internal sealed class JobCopies(NodeContext node, CopyHolders holders, JobFiles jobs, FileExchange files)
-    : NodePart(node)
+    : NodePart(node), IQueuedFiles
 {
     // Thousands of jobs can have files, and the node has other work too.
     private const int StepCountMax = 128;
@@ -199,7 +199,10 @@ internal sealed class JobCopies(NodeContext node, CopyHolders holders, JobFiles 
         return job.Signature is not null || !Node.MemberSigners.IsProtectedOn(holder.Member!.Signers, job.Name);
     }
 
-    /// <param name="needed">The files that stay for other reasons.</param>
+    public JobUse UseOf(ByteString id) => jobs.UseOf(id);
+
+    public HashSet<ByteString> NeededFiles() => jobs.NeededIds();
+
     /// <returns>The IDs of the files that give way to others, those of the latest jobs first.</returns>
     public List<ByteString> SpareFiles(HashSet<ByteString> needed)
     {

@@ -32,7 +32,7 @@ internal sealed class DelayedSender(
     public static bool IsDelayed(ReadOnlySpan<byte> wireName) =>
         JobDelay.MayBeIn(wireName) && new UserEvent(0, ByteString.Copy(wireName), null, coalesce: false).IsDelayed;
 
-    /// <inheritdoc cref="SerfNode.Send"/>
+    /// <inheritdoc cref="ClusterNode.Send"/>
     public void Send(EventOrder order, Action<EventReceipt, EventRejection?> onCompleted, Instant now)
     {
         if (table.Journal is null)

@@ -63,7 +63,7 @@ internal sealed class JobClassifier(
         return original;
     }
 
-    /// <inheritdoc cref="IPartObserver.ClassOf"/>
+    /// <inheritdoc cref="IQueueDirectory.ClassOf"/>
     public EventClass ClassOf(UserEvent userEvent)
     {
         if (userEvent is not { Command: null, Keep: null, IsClosing: false })

@@ -65,7 +65,7 @@ internal sealed class JobDeposits(
             _lastSent = new UserEvent(0, ByteString.Copy(wireName), null, coalesce: false);
         }
 
-        if (Node.Observer.IsJob(_lastSent))
+        if (Node.Queues.IsJob(_lastSent))
         {
             return true;
         }

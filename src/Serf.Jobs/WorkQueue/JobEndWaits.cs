@@ -45,7 +45,7 @@ internal sealed class JobEndWaits(NodeContext node, Predicate<EventId> isOpen) :
         return true;
     }
 
-    /// <inheritdoc cref="IPartObserver.OnJobChanged"/>
+    /// <inheritdoc cref="WorkQueueCoordinator.OnJobChanged"/>
     public void OnJobChanged(EventId id)
     {
         if (_byJob.TryGetValue(id, out List<Wait>? waits) && !isOpen(id))

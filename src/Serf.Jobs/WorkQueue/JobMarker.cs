@@ -78,7 +78,7 @@ internal sealed class JobMarker(
         }
     }
 
-    /// <inheritdoc cref="IPartObserver.MarkedName"/>
+    /// <inheritdoc cref="IQueueDirectory.MarkedName"/>
     public ByteString MarkedName(ReadOnlySpan<byte> wireName)
     {
         if (_lastSent is null || !_lastSent.WireName.Equals(wireName))

@@ -40,7 +40,7 @@ internal sealed class KeyedSender(
         ? "Send it again, and remove members that are gone for good with 'serf force-leave -prune NAME'"
         : "Send it again later";
 
-    /// <inheritdoc cref="SerfNode.Send"/>
+    /// <inheritdoc cref="ClusterNode.Send"/>
     public void Send(EventOrder order, Action<EventReceipt, EventRejection?> onCompleted, Instant now)
     {
         if (_postponed.Count + _repeatCount >= Limits.StoreWaitingCountMax)

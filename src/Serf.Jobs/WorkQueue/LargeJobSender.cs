@@ -54,7 +54,7 @@ internal sealed class LargeJobSender(
         }
 
         // The senders of the others know best whether the name is a queue.
-        if (order.Key.IsEmpty && !unsent.IsDelayed && !node.Observer.IsJob(unsent))
+        if (order.Key.IsEmpty && !unsent.IsDelayed && !node.Queues.IsJob(unsent))
         {
             return false;
         }
@@ -62,7 +62,7 @@ internal sealed class LargeJobSender(
         return unsent.HasLargePayload || !UserEventProcessor.Fits(NameSizeOf(order), order.Payload.Length);
     }
 
-    /// <inheritdoc cref="SerfNode.Send"/>
+    /// <inheritdoc cref="ClusterNode.Send"/>
     public void Send(EventOrder order, Action<EventReceipt, EventRejection?> onCompleted)
     {
         UserEvent unsent = new(0, order.WireName, null, coalesce: false);

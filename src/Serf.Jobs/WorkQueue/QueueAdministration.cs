@@ -53,17 +53,17 @@ internal sealed class QueueAdministration(
         })
         .ConvertAll(static peer => peer.Member.Name);
 
-    /// <inheritdoc cref="IPartObserver.HasFinishedJobs"/>
+    /// <inheritdoc cref="IQueueDirectory.HasFinishedJobs"/>
     public bool HasFinishedJobs => table.Completions.Count > 0;
 
-    /// <inheritdoc cref="IPartObserver.FindFinishedJobs"/>
+    /// <inheritdoc cref="IQueueDirectory.FindFinishedJobs"/>
     public FinishedJobs FindFinishedJobs(List<OldFile> files) => new TombstoneSnapshot(files, table, registry);
 
-    /// <inheritdoc cref="IPartObserver.QueueHashes"/>
+    /// <inheritdoc cref="IQueueDirectory.QueueHashes"/>
     public IEnumerable<uint> QueueHashes() =>
         table.Queues.Where(static queue => queue.Epoch > 0).Select(static queue => queue.Hash);
 
-    /// <inheritdoc cref="IPartObserver.HasEventHandlerForAny"/>
+    /// <inheritdoc cref="IQueueDirectory.HasEventHandlerForAny"/>
     public bool HasEventHandlerForAny(HashSet<uint> hashes) => registry.HandlesAny(hashes);
 
     public string PauseOf(Instant now)

@@ -51,7 +51,7 @@ internal sealed class QueueShutdown(
 
     private bool IsIdle => attempts.AwaitedCount == 0 && collisions.IsIdle;
 
-    /// <inheritdoc cref="SerfNode.FinishJobs"/>
+    /// <inheritdoc cref="ClusterNode.FinishWork"/>
     /// <param name="staysUp">Whether the agent goes on waiting for something else, and then calls this again.</param>
     /// <param name="awaitsFiles">Whether members still fetch the files of jobs that this node hands over.</param>
     public void Begin(

@@ -25,7 +25,7 @@ internal readonly record struct WorkQueueSizes(int Open, int Held, int Rounds, i
 /// The work queue of a node (<c>docs/protocol/queue.md</c>). It makes the parts of this directory, and passes
 /// them the calls of handlers and the messages of members.
 /// </summary>
-internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
+internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue, IQueueDirectory
 {
     // A node that cannot fetch any member's table goes on without one after this time.
     private static readonly TimeSpan _informTimeout = TimeSpan.FromSeconds(10);
@@ -151,12 +151,17 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
 
     public LeavingJobs Leaving { get; }
 
+    /// <summary>Runs when a job has a new state, or has left the table.</summary>
+    public Action<EventId, Instant>? OnJobChanged { get; set; }
+
+    public bool HasFinishedJobs => Administration.HasFinishedJobs;
+
     public JobFiles JobFiles => _table.JobFiles;
 
     public JobTracker Tracker => field ??= new(_table, _peers, _registry);
 
     /// <summary>The host has <c>one:</c> handlers.</summary>
-    public bool HasHandlers => _table.Queues.Exists(static queue => queue.HasOwnHandler);
+    public bool HasOwnWorkers => _table.Queues.Exists(static queue => queue.HasOwnHandler);
 
     /// <inheritdoc cref="QueueShutdown.IsUnconfirmed"/>
     public bool IsTableUnconfirmed => _shutdown.IsUnconfirmed;
@@ -222,8 +227,13 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
             FirstCopies = new(Node, _table, files.Server, hasOtherHolder, survey),
         };
 
-    /// <inheritdoc cref="SerfNode.ConfigureJobs"/>
-    public void Configure(List<EventFilter> filters, int processCountMax, Instant now)
+    /// <summary>Tells the node the host's handlers, which decide what is a job. Also before the start.</summary>
+    /// <param name="processCountMax">How many handlers may run at the same time, not counting workers.</param>
+    public void Configure(IReadOnlyList<HandlerRule> handlers, int processCountMax, Instant now) =>
+        Announce([.. handlers.Select(static rule => rule.Filter)], processCountMax, now);
+
+    /// <summary>As <see cref="Configure"/>, for a host that has only the filters of its handlers.</summary>
+    public void Announce(List<EventFilter> filters, int processCountMax, Instant now)
     {
         _requester.ProcessCountMax = processCountMax;
         _registry.Configure(filters, now);
@@ -364,11 +374,11 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     /// <inheritdoc cref="JobClassifier.RejectionOf"/>
     public EventRejection? RejectionOf(ReadOnlySpan<byte> wireName) => _classifier.RejectionOf(wireName);
 
-    /// <inheritdoc cref="IPartObserver.MarkedName"/>
+    /// <inheritdoc cref="IQueueDirectory.MarkedName"/>
     public ByteString MarkedName(ReadOnlySpan<byte> wireName) =>
         _registry.IsActive ? _marker.MarkedName(wireName) : default;
 
-    /// <inheritdoc cref="IPartObserver.ClassOf"/>
+    /// <inheritdoc cref="IQueueDirectory.ClassOf"/>
     public EventClass ClassOf(UserEvent userEvent) => _classifier.ClassOf(userEvent);
 
     /// <summary>False if the member has said that it has no event store.</summary>
@@ -387,8 +397,16 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     /// <returns>Null unless a handler of this node has the job. It may have been cancelled since.</returns>
     public UserEvent? FindHeld(EventId id) => _attempts.Held.Find(job => job.Id == id)?.Event;
 
-    /// <inheritdoc cref="IPartObserver.IsQueue"/>
+    /// <inheritdoc cref="IQueueDirectory.IsQueue"/>
     public bool IsQueue(ByteString name) => _table.Find(name) is { IsDeclared: true };
+
+    public bool IsJob(UserEvent unsent) => JobClassifier.CanBeJob(unsent) && Administration.IsQueue(unsent.Name);
+
+    public FinishedJobs FindFinishedJobs(List<OldFile> files) => Administration.FindFinishedJobs(files);
+
+    public IEnumerable<uint> QueueHashes() => Administration.QueueHashes();
+
+    public bool HasEventHandlerForAny(HashSet<uint> hashes) => Administration.HasEventHandlerForAny(hashes);
 
     /// <summary>Other nodes receive an early event of this node under another Lamport time.</summary>
     public void Retime(EventId stored, EventId sent, Instant now)
@@ -811,7 +829,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
 
     private void OnJobState(Job job, Instant now)
     {
-        Node.Observer.OnJobChanged(job.Id, now);
+        OnJobChanged?.Invoke(job.Id, now);
         if (job is { Holder: null, State.OutlivesNode: true })
         {
             Leaving.Await(job, now);
@@ -828,7 +846,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
 
     private void OnEnded(Job job, Instant now)
     {
-        Node.Observer.OnJobChanged(job.Id, now);
+        OnJobChanged?.Invoke(job.Id, now);
         job.Round = null;
         job.HasEnded = true;
         job.Holder?.Handler.Recall();

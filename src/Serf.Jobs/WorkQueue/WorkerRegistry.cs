@@ -359,7 +359,7 @@ internal sealed class WorkerRegistry(
     /// <summary>Whether this node has a <c>user:NAME</c> handler for exactly this name.</summary>
     public bool HandlesByName(JobQueue queue) => _named.Contains(queue.Hash);
 
-    /// <inheritdoc cref="IPartObserver.HasEventHandlerForAny"/>
+    /// <inheritdoc cref="IQueueDirectory.HasEventHandlerForAny"/>
     public bool HandlesAny(HashSet<uint> hashes) =>
         hashes.Overlaps(_named) || _named.Contains(EventOrigin.HashOf([]));
 

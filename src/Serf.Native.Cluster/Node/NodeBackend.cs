@@ -97,7 +97,7 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
         (call, now) =>
         {
             CallCompleted end = call.Ender(Runner.Votes is null ? ClusterError.Unsupported : ClusterError.Rejected);
-            Runner.Node.BeginVoterReset((error, _) => end(error, 0, now), now);
+            Runner.Node.Once.BeginReset((error, _) => end(error, 0, now), now);
             return true;
         },
         cancel).ConfigureAwait(false);
@@ -210,7 +210,7 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
         }
 
         ByteString name = outgoing.Target?.AddTo(outgoing.Name) ?? outgoing.Name;
-        if (Runner.Node.NeedsOtherStore(name))
+        if (Runner.Node.Jobs.NeedsOtherStore(name))
         {
             return TryPublishJob(call, outgoing, name, now);
         }
@@ -315,7 +315,7 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
                     ? new ClusterException(ClusterError.NoMajority, $"No majority for {claim.Key}: {result.Detail}")
                     : null,
                 result.Outcome == OnceOutcome.Won ? 1 : 0));
-        EventRejection? rejection = Runner.Node.BeginOnce(claim, client, now);
+        EventRejection? rejection = Runner.Node.Once.Begin(claim, client, now);
         if (rejection is { Kind: not EventRejectionKind.Overload })
         {
             call.End(new ClusterException(ClusterError.Rejected, rejection.Text));

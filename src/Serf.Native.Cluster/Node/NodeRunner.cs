@@ -133,14 +133,14 @@ internal sealed class NodeRunner : IOnceHost, IResultHost
     {
         if (!HasStopped)
         {
-            Node.AnnounceHandlers(_handlers.Filters(), now);
+            Node.Jobs.WorkQueue.Announce(_handlers.Filters(), processCountMax: 0, now);
         }
     }
 
     /// <summary>The node has sent an event. Logs if no event store can get it now, at most once a minute.</summary>
     public void WarnOfOnlyCopy(ByteString wireName, Instant now)
     {
-        if (now >= _nextWarningAt && Node.HoldsOnlyCopy(now))
+        if (now >= _nextWarningAt && Node.OtherStores.HoldsOnlyCopy(now))
         {
             _nextWarningAt = now + _warningInterval;
             ByteString name = Signature.TakeFrom(wireName, out _);

@@ -82,7 +82,7 @@ internal sealed class MemoryAgent : IMemoryProcess, IOnceHost, IResultHost, IKep
     public void Start(Instant now)
     {
         _node.KeepMembers(Host.Machine.Store, "members", _store.Write, now);
-        _node.Kept.Open(Host.Machine.Store, _store.Write, this, now);
+        _node.Deploys.Kept.Open(Host.Machine.Store, _store.Write, this, now);
         _handlers.SetClientRules([]);
         _node.Start(now);
         _joins.Start(now);

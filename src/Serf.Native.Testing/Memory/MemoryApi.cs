@@ -35,7 +35,7 @@ internal sealed class MemoryApi(MemoryHost host, SerfNode node, MemoryHandlers h
 
     public ByteString AuthKey => default;
 
-    public IJobQueues Jobs => node.Jobs;
+    public IJobQueues Jobs => node.Jobs.Queues;
 
     public IJobClients? JobClients => field ??= new JobClients(this, node, handlers, handlers, handlers.Runs);
 

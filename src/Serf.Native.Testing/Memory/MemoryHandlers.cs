@@ -102,7 +102,7 @@ internal sealed class MemoryHandlers
     {
         List<HandlerRule> all = [.. rules, .. Applications.Rules];
         (ClientRules, Matcher) = (rules, new HandlerMatcher(all, hasStore: true));
-        _node.ConfigureJobs(all, Limits.HandlerCountMax, _host.Now);
+        _node.Jobs.WorkQueue.Configure(all, Limits.HandlerCountMax, _host.Now);
         Post(() => Scheduler.Configure(all, Scheduler.StoredEnd));
     }
 
@@ -161,7 +161,7 @@ internal sealed class MemoryHandlers
     void IHandlerLinkHost.Post(Action<Instant> work, bool canWait) => _host.Post(work);
 
     void IHandlerObserver.RunOnWorkQueue(Action<IWorkQueue, Instant> work) =>
-        _host.Post(now => work(_node.WorkQueue, now));
+        _host.Post(now => work(_node.Jobs.WorkQueue, now));
 
     void IHandlerObserver.ClaimFiles(FileClaim claim) => _host.Post(now => _node.Files.Claim(claim, now));
 

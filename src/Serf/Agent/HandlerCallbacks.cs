@@ -38,7 +38,7 @@ internal sealed class HandlerCallbacks(
     public void RunInBackground(Action work) => _background.Run(work);
 
     public void RunOnWorkQueue(Action<IWorkQueue, Instant> work) =>
-        router.Loop.Post(now => work(router.Node.WorkQueue, now));
+        router.Loop.Post(now => work(router.Node.Jobs.WorkQueue, now));
 
     public void Respond(QueryEvent query, byte[] output) => router.Loop.Post(_ => router.OnQueryOutput(query, output));
 

@@ -364,7 +364,7 @@ internal sealed class SerfAgent
         {
             protection.WriteTo(_log, LiveSettings.Protection);
             LiveSettings.Apply(options, protection);
-            _node.Kept.SignerWarnings().ForEach(warn);
+            _node.Deploys.Kept.SignerWarnings().ForEach(warn);
             _joins.Reload(options);
             _tags.FollowSigners(options.Signers, now);
             _tags.Reload(options.Tags, now, failed, applied);
@@ -504,8 +504,8 @@ internal sealed class SerfAgent
         StateDirectory directory = new(_options.Config.StorePath, ReportStateError);
         _router.Link.OpenRecords(directory, BootId.Read(), _log);
         _router.Link.Results.Open(new(directory, _store.Run, _log));
-        _node.Kept.Cluster = ClusterFile.Open(_options.Config, _log);
-        _node.Kept.Open(directory, NewDiskRunner("kept"), _tags, MonotonicClock.Now);
+        _node.Deploys.Kept.Cluster = ClusterFile.Open(_options.Config, _log);
+        _node.Deploys.Kept.Open(directory, NewDiskRunner("kept"), _tags, MonotonicClock.Now);
     }
 
     private SerfNode NewNode(ISerfEffects effects, SerfOptions serfOptions, Keyring? keyring)

@@ -191,7 +191,7 @@ public class EventCollisionResolverTests
             SerfHost host = world.Add($"n{number}", _options, store: number < storeCount ? new MemoryDirectory() : null);
 
             // Without a handler the events might become jobs, which never collide.
-            host.Serf.ConfigureJobs([.. HandlerRule.Parse("user=handle")], processCountMax: 1, world.Now);
+            host.Serf.Jobs.WorkQueue.Configure([.. HandlerRule.Parse("user=handle")], processCountMax: 1, world.Now);
             if (number > 0)
             {
                 host.Join([world.Hosts[0]]);

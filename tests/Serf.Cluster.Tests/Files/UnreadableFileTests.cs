@@ -79,7 +79,7 @@ public sealed class UnreadableFileTests
         agent.Send(
             record.AddTo(ByteString.FromText("site")), [1], coalesce: false, static (_, error) => Assert.Null(error));
         _cluster.Run(5);
-        Assert.Single(agent.Host.Serf.Kept.Table.Entries);
+        Assert.Single(agent.Host.Serf.Deploys.Kept.Table.Entries);
 
         _owner.Files.UnreadableName = unreadableName;
         _cluster.Restart(agent, isOrderly: false, downSeconds: 1);

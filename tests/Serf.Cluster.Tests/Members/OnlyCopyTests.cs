@@ -17,7 +17,7 @@ public sealed class OnlyCopyTests
 
     private SimAgent Sender => Machines[0].Agent!;
 
-    private bool HoldsOnlyCopy => Sender.Host.Serf.HoldsOnlyCopy(Sender.Now);
+    private bool HoldsOnlyCopy => Sender.Host.Serf.OtherStores.HoldsOnlyCopy(Sender.Now);
 
     [Theory]
     [InlineData(NodeLifetime.Unspecified, NodeLifetime.Unspecified)]
@@ -120,7 +120,7 @@ public sealed class OnlyCopyTests
         world.Run(60);
 
         Assert.True(world.Hosts[0].Serf.Absent.ExpectsAny(world.Now));
-        Assert.False(world.Hosts[0].Serf.HoldsOnlyCopy(world.Now));
+        Assert.False(world.Hosts[0].Serf.OtherStores.HoldsOnlyCopy(world.Now));
     }
 
     private void Form(int count, NodeLifetime own, NodeLifetime others)

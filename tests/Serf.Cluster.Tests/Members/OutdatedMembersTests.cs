@@ -55,8 +55,8 @@ public sealed class OutdatedMembersTests
 
         Assert.Equal($"'serf once' is paused {Obstacle}", Call("key"));
         Assert.Equal([$"the voters cannot be reset {Obstacle}"], _worker.ResetVoters());
-        Assert.Equal($"no job can be cancelled {Obstacle}", Node.Jobs.Cancel(job, _cluster.World.Now));
-        Assert.All(_cluster.Machines[..2], one => Assert.Equal(Obstacle, one.Agent!.Host.Serf.Jobs.PauseOf(_cluster.World.Now)));
+        Assert.Equal($"no job can be cancelled {Obstacle}", Node.Jobs.Queues.Cancel(job, _cluster.World.Now));
+        Assert.All(_cluster.Machines[..2], one => Assert.Equal(Obstacle, one.Agent!.Host.Serf.Jobs.Queues.PauseOf(_cluster.World.Now)));
         Assert.Empty(_worker.Runs);
         Assert.Single(_log, line => line.Contains("1.24", StringComparison.Ordinal));
 
@@ -288,7 +288,7 @@ public sealed class OutdatedMembersTests
         List<string> results = [];
         OnceClient client = new(static () => true, result => results.Add($"{result.Outcome}"));
         _worker.Agent!.Enter(node => results.AddRange(
-            node.BeginOnce(OnceMachines.OrderOf(key), client, _cluster.World.Now) is { } refusal ? [refusal.Text] : []));
+            node.Once.Begin(OnceMachines.OrderOf(key), client, _cluster.World.Now) is { } refusal ? [refusal.Text] : []));
         _cluster.Run(16);
         return Assert.Single(results);
     }

@@ -30,7 +30,7 @@ public sealed class ForcedLeaveAtStopTests
     [Fact]
     public void It_holds_if_the_node_has_finished_its_work_first()
     {
-        _stopping.Serf.FinishJobs(TimeSpan.FromSeconds(20), static _ => { }, _world.Now);
+        _stopping.Serf.FinishWork(TimeSpan.FromSeconds(20), static _ => { }, _world.Now);
         _world.Run(5);
         ForceOut();
         _world.Run(10);

@@ -22,7 +22,7 @@ public sealed class JobFateTests
     public JobFateTests()
     {
         _worker = _world.Add("worker", ClusterWorld.Plain, store: new MemoryDirectory());
-        _worker.Serf.ConfigureJobs([.. HandlerRule.Parse("one:queue=work")], 1, _world.Now);
+        _worker.Serf.Jobs.WorkQueue.Configure([.. HandlerRule.Parse("one:queue=work")], 1, _world.Now);
         _worker.Runs = new Book(RunState.Unknown);
         _sender = Join("sender", RunState.NoHandler);
         _world.Run(12);
@@ -108,7 +108,7 @@ public sealed class JobFateTests
         EventId id = Send(new EventOrder(_queue, [1]) { Lifetime = state == JobFate.Expired ? 1u : 0 });
         if (state == JobFate.Cancelled)
         {
-            Assert.Null(_sender.Serf.Jobs.Cancel(id, _world.Now));
+            Assert.Null(_sender.Serf.Jobs.Queues.Cancel(id, _world.Now));
         }
 
         _world.Run(120);
@@ -150,7 +150,7 @@ public sealed class JobFateTests
     private SerfHost Join(string name, RunState state, SerfHost? peer = null)
     {
         SerfHost host = _world.Add(name, ClusterWorld.Plain, store: new MemoryDirectory());
-        host.Serf.ConfigureJobs([], 1, _world.Now);
+        host.Serf.Jobs.WorkQueue.Configure([], 1, _world.Now);
         host.Runs = new Book(state);
         host.Join([peer ?? _worker]);
         return host;
@@ -167,17 +167,17 @@ public sealed class JobFateTests
     private EventId Run(RunOutcome outcome, bool leaves = false)
     {
         Handler handler = new();
-        _worker.Serf.WorkQueue.Want(handler, [_queue], 1, _world.Now);
+        _worker.Serf.Jobs.WorkQueue.Want(handler, [_queue], 1, _world.Now);
         EventId id = Send(new EventOrder(_queue, [1]));
         JobLease lease = Assert.Single(handler.Runs).Lease!;
         if (leaves)
         {
             lease.IsLeaving = true;
-            _worker.Serf.MarkLeavingJob(lease, _world.Now);
+            _worker.Serf.Jobs.MarkLeaving(lease, _world.Now);
             _world.Run(2);
         }
 
-        _worker.Serf.WorkQueue.Finish(lease, outcome, isOver: true, _world.Now);
+        _worker.Serf.Jobs.WorkQueue.Finish(lease, outcome, isOver: true, _world.Now);
         _world.Run(2);
         return id;
     }

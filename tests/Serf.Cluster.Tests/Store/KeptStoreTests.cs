@@ -211,10 +211,10 @@ public class KeptStoreTests
         host = world.Add("web1", store: folder);
         world.Run(90);
 
-        Assert.Null(host.Serf.Jobs.Create(ByteString.FromText("mail"), world.Now));
+        Assert.Null(host.Serf.Jobs.Queues.Create(ByteString.FromText("mail"), world.Now));
         world.Run(1);
 
-        List<JobInfo> jobs = host.Serf.Jobs.List(ByteString.FromText("mail"), JobPhase.Waiting, 9);
+        List<JobInfo> jobs = host.Serf.Jobs.Queues.List(ByteString.FromText("mail"), JobPhase.Waiting, 9);
         Assert.Equal(payloads, string.Join(' ', jobs.Select(static job => ByteString.Copy(job.Event.Payload))));
         Assert.All(jobs, static job => Assert.Equal(0, job.KeptUntil));
     }
@@ -275,7 +275,7 @@ public class KeptStoreTests
         SerfHost host = world.Add("web1", store: Load("version1-delayed", new() { Limits = limits }));
         world.Run(90);
 
-        List<JobInfo> jobs = host.Serf.Jobs.List(ByteString.FromText("mail"), phase: null, countMax: 9);
+        List<JobInfo> jobs = host.Serf.Jobs.Queues.List(ByteString.FromText("mail"), phase: null, countMax: 9);
 
         Assert.Equal(
             [

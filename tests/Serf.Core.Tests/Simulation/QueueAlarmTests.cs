@@ -241,11 +241,11 @@ public sealed class QueueAlarmTests
         queue.Send(3);
         queue.Stay(1);
 
-        worker.Enter(node => node.Jobs.SetDraining(true, worker.Now));
+        worker.Enter(node => node.Jobs.Queues.SetDraining(true, worker.Now));
         queue.Stay(220);
         queue.Await(15, Alarm.QueueWaiting);
 
-        worker.Enter(node => node.Jobs.SetDraining(false, worker.Now));
+        worker.Enter(node => node.Jobs.Queues.SetDraining(false, worker.Now));
         queue.Await(2);
     }
 
@@ -441,7 +441,7 @@ public sealed class QueueAlarmTests
         queue.Stay(60);
         Assert.Null(Counted());
 
-        int? Counted() => queue.Sender.Agent!.Host.Serf.Jobs.Summarize(queue.Cluster.World.Now).Single().CountedSeconds;
+        int? Counted() => queue.Sender.Agent!.Host.Serf.Jobs.Queues.Summarize(queue.Cluster.World.Now).Single().CountedSeconds;
     }
 
     private static void Restart(SimCluster cluster, Machine worker, string way, double downSeconds)
@@ -469,5 +469,5 @@ public sealed class QueueAlarmTests
 
     private static void ChangeOldestJob(QueueAlarmScenario queue, Func<IJobQueues, JobInfo, string?> change) =>
         queue.Sender.Agent!.Enter(
-            node => Assert.Null(change(node.Jobs, node.Jobs.List(QueueAlarmScenario.Queue, phase: null, 1)[0])));
+            node => Assert.Null(change(node.Jobs.Queues, node.Jobs.Queues.List(QueueAlarmScenario.Queue, phase: null, 1)[0])));
 }

@@ -41,7 +41,7 @@ public sealed class DeployDeletionTests
     private bool IsKept()
     {
         bool isKept = false;
-        _server.Agent!.Enter(node => isKept = node.Kept.Table.Find(_app)?.Record is not null);
+        _server.Agent!.Enter(node => isKept = node.Deploys.Kept.Table.Find(_app)?.Record is not null);
         _cluster.Run(1);
         return isKept;
     }

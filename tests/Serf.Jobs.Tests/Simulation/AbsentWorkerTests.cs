@@ -33,7 +33,7 @@ public sealed class AbsentWorkerTests
         script.Machine(1).Join([script.Machine(0)]);
         script.Run(5);
 
-        Assert.Equal(pause, script.Host(0).Serf.Jobs.PauseOf(script.World.Now));
+        Assert.Equal(pause, script.Host(0).Serf.Jobs.Queues.PauseOf(script.World.Now));
     }
 
     [Fact]
@@ -49,8 +49,8 @@ public sealed class AbsentWorkerTests
         script.Machine(2).Join([script.Machine(0)]);
         script.Run(5);
 
-        Assert.StartsWith("for earlier jobs until all", script.Host(2).Serf.Jobs.PauseOf(script.World.Now), StringComparison.Ordinal);
+        Assert.StartsWith("for earlier jobs until all", script.Host(2).Serf.Jobs.Queues.PauseOf(script.World.Now), StringComparison.Ordinal);
         script.Run(60);
-        Assert.Equal("", script.Host(2).Serf.Jobs.PauseOf(script.World.Now));
+        Assert.Equal("", script.Host(2).Serf.Jobs.Queues.PauseOf(script.World.Now));
     }
 }

@@ -107,7 +107,7 @@ public sealed class AwaitedJobTests
         _program = static run => run.Duration = TimeSpan.FromMinutes(1);
         Finish(Send(limitSeconds: 1));
         EventId id = Finish(Send(limitSeconds: 1)).Id;
-        QueueAdministration jobs = (QueueAdministration)Sender.Host.Serf.Jobs;
+        QueueAdministration jobs = (QueueAdministration)Sender.Host.Serf.Jobs.Queues;
         long before = jobs.VisitCount;
         List<EventReport> reports = [];
 
@@ -177,7 +177,7 @@ public sealed class AwaitedJobTests
     {
         Form(["user=listen"]);
         AddHandler(_cluster.Machines[0], "user=listen");
-        Sender.Enter(node => Assert.Null(node.Jobs.Create(_queue, Sender.Now)));
+        Sender.Enter(node => Assert.Null(node.Jobs.Queues.Create(_queue, Sender.Now)));
         _cluster.Run(2);
         Client client = Send(limitSeconds: 20);
         _cluster.Run(5);
@@ -185,7 +185,7 @@ public sealed class AwaitedJobTests
 
         if (then == "cancel")
         {
-            Sender.Enter(node => Assert.Null(node.Jobs.Cancel(client.Id, Sender.Now)));
+            Sender.Enter(node => Assert.Null(node.Jobs.Queues.Cancel(client.Id, Sender.Now)));
         }
         else if (then == "worker")
         {
@@ -205,7 +205,7 @@ public sealed class AwaitedJobTests
         Client client = Send();
         _cluster.Run(2);
 
-        Sender.Enter(node => Assert.Null(node.Jobs.Cancel(client.Id, Sender.Now)));
+        Sender.Enter(node => Assert.Null(node.Jobs.Queues.Cancel(client.Id, Sender.Now)));
 
         Assert.Equal(verdict, Finish(client).Outcome.Verdict);
     }
@@ -315,7 +315,7 @@ public sealed class AwaitedJobTests
 
         Sender.Enter(node =>
         {
-            while (node.JobEnds.TryBegin(id, TimeSpan.MaxValue, _ => heldCount--, Sender.Now))
+            while (node.Jobs.Ends.TryBegin(id, TimeSpan.MaxValue, _ => heldCount--, Sender.Now))
             {
                 heldCount++;
             }
@@ -377,7 +377,7 @@ public sealed class AwaitedJobTests
     private bool AwaitEnd(EventId id, int seconds, Action<Instant> onEnded)
     {
         bool isHeld = false;
-        Sender.Enter(node => isHeld = node.JobEnds.TryBegin(id, TimeSpan.FromSeconds(seconds), onEnded, Sender.Now));
+        Sender.Enter(node => isHeld = node.Jobs.Ends.TryBegin(id, TimeSpan.FromSeconds(seconds), onEnded, Sender.Now));
         return isHeld;
     }
 

@@ -55,7 +55,7 @@ public sealed class BacklogCostTests(ITestOutputHelper output)
 
         long BytesOfQuestion()
         {
-            IJobQueues jobs = fleet.Sender.Host.Serf.Jobs;
+            IJobQueues jobs = fleet.Sender.Host.Serf.Jobs.Queues;
             long before = GC.GetAllocatedBytesForCurrentThread();
             Assert.Null(jobs.Find(new EventId(1, 1)));
             Assert.Equal(0, jobs.Summarize(_quick, fleet.Sender.Now)!.WaitingCount);
@@ -80,7 +80,7 @@ public sealed class BacklogCostTests(ITestOutputHelper output)
         queue.Cluster.RunUntil(() => queue.OpenCount == 0 ? null : $"{queue.OpenCount} jobs are open", seconds: 60);
 
         int RetryingCount() =>
-            queue.Sender.Agent!.Host.Serf.Jobs.Summarize(QueueAlarmScenario.Queue, queue.Cluster.World.Now)!.RetryingCount;
+            queue.Sender.Agent!.Host.Serf.Jobs.Queues.Summarize(QueueAlarmScenario.Queue, queue.Cluster.World.Now)!.RetryingCount;
     }
 
     /// <summary>A sender, and two workers of three queues.</summary>
@@ -105,7 +105,7 @@ public sealed class BacklogCostTests(ITestOutputHelper output)
 
         public SimAgent Sender => Cluster.Machines[0].Agent!;
 
-        private long VisitCount => Cluster.Agents.Sum(static one => ((QueueAdministration)one.Host.Serf.Jobs).VisitCount);
+        private long VisitCount => Cluster.Agents.Sum(static one => ((QueueAdministration)one.Host.Serf.Jobs.Queues).VisitCount);
 
         public override void OnRunStarted(SimRun run)
         {

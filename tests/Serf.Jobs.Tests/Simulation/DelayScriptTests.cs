@@ -70,10 +70,10 @@ public sealed class DelayScriptTests
             script.Run(0.02);
         }
 
-        Assert.Null(script.Host(0).Serf.Jobs.FindEnd(first.Ids.Single()));
+        Assert.Null(script.Host(0).Serf.Jobs.Queues.FindEnd(first.Ids.Single()));
         script.Start(3);
         script.Run(15);
-        Assert.NotNull(script.Host(3).Serf.Jobs.Find(job.Ids.Single()));
+        Assert.NotNull(script.Host(3).Serf.Jobs.Queues.Find(job.Ids.Single()));
 
         // This worker misses the run, and returns with the job still open.
         script.Agent(2).Stop();

@@ -23,7 +23,7 @@ public sealed class ExpiredEventTests
         KillIf("has missed it");
         SimJob old = script.Send(0);
         script.Run(5);
-        Assert.Single(script.Host(0).Serf.Jobs.Summarize(script.World.Now));
+        Assert.Single(script.Host(0).Serf.Jobs.Queues.Summarize(script.World.Now));
         KillIf("is down");
         if (member == "is cut off")
         {
@@ -50,7 +50,7 @@ public sealed class ExpiredEventTests
         Assert.True(Assert.Single(young.Turns).IsDone);
         Assert.All(
             Enumerable.Range(0, 3),
-            slot => Assert.Equal(0, Assert.Single(script.Host(slot).Serf.Jobs.Summarize(script.World.Now)).WaitingCount));
+            slot => Assert.Equal(0, Assert.Single(script.Host(slot).Serf.Jobs.Queues.Summarize(script.World.Now)).WaitingCount));
 
         void KillIf(string wanted)
         {

@@ -125,7 +125,7 @@ public sealed class JobBackoffTests
         List<UserEvent> bad = [.. Enumerable.Range(0, 20).Select(_ => jobs.Send(worker, TimeSpan.FromDays(1)))];
         cluster.Run(35);
 
-        worker.Agent!.Enter(node => bad.ForEach(job => Assert.Null(node.Jobs.Cancel(job.Id, worker.Agent.Now))));
+        worker.Agent!.Enter(node => bad.ForEach(job => Assert.Null(node.Jobs.Queues.Cancel(job.Id, worker.Agent.Now))));
         jobs.IsBroken = false;
         UserEvent good = jobs.Send(worker, TimeSpan.FromDays(1));
         cluster.Run(2);

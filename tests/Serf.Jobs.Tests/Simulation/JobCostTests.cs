@@ -51,7 +51,7 @@ public sealed class JobCostTests(ITestOutputHelper output)
         script.Agent(0).Kill(isPowerLost: true);
         script.Run(0.5);
 
-        Assert.All(Enumerable.Range(1, 8), slot => Assert.Null(script.Host(slot).Serf.Jobs.Find(job.Ids.Single())));
+        Assert.All(Enumerable.Range(1, 8), slot => Assert.Null(script.Host(slot).Serf.Jobs.Queues.Find(job.Ids.Single())));
     }
 
     // The sender offers a job to an idle worker before it grants it. A grant could not be taken back within its lease.

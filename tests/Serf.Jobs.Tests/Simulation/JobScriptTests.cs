@@ -71,7 +71,7 @@ public sealed class JobScriptTests
         // The handler gets the job once the journal has the lease. The other node must hear of it before.
         script.Run(3);
         script.Agent(1).Store!.Stall(TimeSpan.FromSeconds(3));
-        script.RunUntil(() => script.Host(0).Serf.Jobs.Find(job.Ids.Single())?.State is { Turn: 3 });
+        script.RunUntil(() => script.Host(0).Serf.Jobs.Queues.Find(job.Ids.Single())?.State is { Turn: 3 });
         Assert.Equal(2, job.Grants.Count);
         script.Agent(1).Kill(isPowerLost: false);
         script.Start(1);
@@ -115,14 +115,14 @@ public sealed class JobScriptTests
         script.Agent(1).PacketSent = lastPackets.Add;
         script.Agent(1).Terminate(leaves: false, () => script.Start(1));
         script.RunUntil(() => stopped.IsStopped);
-        Assert.Contains(script.Host(0).Serf.Jobs.Summarize(script.World.Now).Single().Workers, worker => worker.Node == stopped.Name && worker.IsDraining);
+        Assert.Contains(script.Host(0).Serf.Jobs.Queues.Summarize(script.World.Now).Single().Workers, worker => worker.Node == stopped.Name && worker.IsDraining);
         script.Run(5);
         List<SimJob> jobs = SendSlow(script, 2, count: 2, seconds: 5);
         script.RunUntil(() => jobs.TrueForAll(static job => job.Turns.Count == 1));
 
         lastPackets.ForEach(packet => script.Host(0).Receive(stopped.Address, packet));
 
-        Assert.DoesNotContain(script.Host(0).Serf.Jobs.Summarize(script.World.Now).Single().Workers, static worker => worker.IsDraining);
+        Assert.DoesNotContain(script.Host(0).Serf.Jobs.Queues.Summarize(script.World.Now).Single().Workers, static worker => worker.IsDraining);
         Assert.Null(script.Finish());
     }
 
@@ -131,9 +131,9 @@ public sealed class JobScriptTests
     {
         JobScript script = WithEarlyJob(JobRole.Store, out SimJob job);
         EventId early = job.Ids.Single();
-        Assert.NotNull(script.Host(1).Serf.Jobs.Find(early));
+        Assert.NotNull(script.Host(1).Serf.Jobs.Queues.Find(early));
         script.Join(1);
-        script.RunUntil(() => script.Host(1).Serf.Jobs.Find(early) is null);
+        script.RunUntil(() => script.Host(1).Serf.Jobs.Queues.Find(early) is null);
         script.Agent(1).Kill(isPowerLost: false);
         script.Start(1);
 

@@ -43,7 +43,7 @@ public sealed class JobStopTests
         bool isFinished = false;
         script.Agent(slot).PacketSent = packet => new PacketReader([]).Read(packet, hellos);
         script.Agent(slot).Enter(
-            node => node.FinishJobs(TimeSpan.FromSeconds(10), _ => isFinished = true, script.World.Now));
+            node => node.FinishWork(TimeSpan.FromSeconds(10), _ => isFinished = true, script.World.Now));
         script.RunUntil(() => isFinished);
         script.Run(0.5);
         return hellos;

@@ -145,7 +145,7 @@ public sealed class JobWaitTests
         ((HandlerQueue)run.Script).RestartAt = run.Agent.Handlers.Now + 10_000;
     }
 
-    private static QueueSummary SummaryOn(SimAgent agent) => agent.Host.Serf.Jobs.Summarize(_queue, agent.Now)!;
+    private static QueueSummary SummaryOn(SimAgent agent) => agent.Host.Serf.Jobs.Queues.Summarize(_queue, agent.Now)!;
 
     private void Form(string options, int workerCount = 1)
     {
@@ -174,7 +174,7 @@ public sealed class JobWaitTests
     /// <summary>Holds for the queue, and for each of its open jobs.</summary>
     private void AssertWaitsFor(string text) => Assert.All(_cluster.Agents, agent =>
     {
-        IJobQueues queues = agent.Host.Serf.Jobs;
+        IJobQueues queues = agent.Host.Serf.Jobs.Queues;
         List<JobInfo> open = queues.List(_queue, phase: null, int.MaxValue).FindAll(static job => job.Phase != JobPhase.Failed);
         Assert.NotEmpty(open);
         Assert.All(queues.WithWaits(open, agent.Now), job => Assert.Equal(text, job.WaitsFor));

@@ -137,7 +137,7 @@ public sealed class LeavingJobTests
         Enumerable.Range(1, WorkerCount).Select(slot => _script.Machine(slot).Agent).OfType<SimAgent>();
 
     /// <returns>Null if the job has ended for good.</returns>
-    private JobState? StateOf(SimJob job) => _script.Host(0).Serf.Jobs.Find(job.Ids.Single())?.State;
+    private JobState? StateOf(SimJob job) => _script.Host(0).Serf.Jobs.Queues.Find(job.Ids.Single())?.State;
 
     // Only its first run leaves.
     private SimJob SendFailingCaller()

@@ -80,7 +80,7 @@ public sealed class OpenNameTests
         _sidecar.Agent!.Reload();
         UserEvent job = _jobs.SendUnsigned(_sidecar, SignedJobs.Queue);
         _cluster.Run(60);
-        JobInfo waiting = Assert.Single(_sidecar.Agent.Host.Serf.Jobs.List(SignedJobs.Queue, JobPhase.Waiting, 2));
+        JobInfo waiting = Assert.Single(_sidecar.Agent.Host.Serf.Jobs.Queues.List(SignedJobs.Queue, JobPhase.Waiting, 2));
         Assert.Contains("-allow-unsigned", waiting.State.Reason.ToString(), StringComparison.Ordinal);
 
         Open("mail");
@@ -111,8 +111,8 @@ public sealed class OpenNameTests
         Open("mail");
 
         SimAgent agent = _worker.Agent!;
-        JobInfo failed = Assert.Single(agent.Host.Serf.Jobs.List(SignedJobs.Queue, JobPhase.Failed, 2));
-        agent.Enter(node => Assert.Null(node.Jobs.Retry(failed.Event.Id, new(1, null), agent.Now)));
+        JobInfo failed = Assert.Single(agent.Host.Serf.Jobs.Queues.List(SignedJobs.Queue, JobPhase.Failed, 2));
+        agent.Enter(node => Assert.Null(node.Jobs.Queues.Retry(failed.Event.Id, new(1, null), agent.Now)));
         _cluster.Run(20);
 
         Assert.Equal(1, _jobs.SuccessCountOf(job));
@@ -183,7 +183,7 @@ public sealed class OpenNameTests
     {
         _jobs.SendUnsigned(_sidecar, SignedJobs.Queue);
         _cluster.Run(5);
-        JobInfo failed = Assert.Single(_worker.Agent!.Host.Serf.Jobs.List(SignedJobs.Queue, JobPhase.Failed, 2));
+        JobInfo failed = Assert.Single(_worker.Agent!.Host.Serf.Jobs.Queues.List(SignedJobs.Queue, JobPhase.Failed, 2));
 
         Assert.Contains("-allow-unsigned=NAME", _jobs.Retry(_worker, failed.Event), StringComparison.Ordinal);
     }
@@ -205,9 +205,9 @@ public sealed class OpenNameTests
     private string? RetryUnsigned()
     {
         SimAgent agent = _worker.Agent!;
-        JobInfo failed = Assert.Single(agent.Host.Serf.Jobs.List(SignedJobs.Queue, JobPhase.Failed, 2));
+        JobInfo failed = Assert.Single(agent.Host.Serf.Jobs.Queues.List(SignedJobs.Queue, JobPhase.Failed, 2));
         string? refusal = "the agent does not answer";
-        agent.Enter(node => refusal = node.Jobs.Retry(failed.Event.Id, new(1, null), agent.Now));
+        agent.Enter(node => refusal = node.Jobs.Queues.Retry(failed.Event.Id, new(1, null), agent.Now));
         return refusal;
     }
 

@@ -69,7 +69,7 @@ public sealed class PersistentJobTests
         Assert.Equal(
             [1, 2, 4, 8],
             busy.Turns.Zip(busy.Turns.Skip(1), static (last, next) => (int)(next.GivenAt - last.GivenAt).TotalSeconds));
-        Assert.Equal(0, script.Host(0).Serf.Jobs.Find(busy.Ids.Single())!.State.RunCount);
+        Assert.Equal(0, script.Host(0).Serf.Jobs.Queues.Find(busy.Ids.Single())!.State.RunCount);
         busy.GivenBackBy = [];
         Assert.Null(script.Finish());
     }

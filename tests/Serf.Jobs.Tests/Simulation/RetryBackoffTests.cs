@@ -53,7 +53,7 @@ public sealed class RetryBackoffTests
             foreach (SimAgent agent in queue.Cluster.Agents)
             {
                 QueueSummary summary = SummaryOn(agent);
-                JobInfo job = Assert.Single(agent.Host.Serf.Jobs.ListDelayed(QueueAlarmScenario.Queue, 10));
+                JobInfo job = Assert.Single(agent.Host.Serf.Jobs.Queues.ListDelayed(QueueAlarmScenario.Queue, 10));
                 Assert.Equal((0, 0, 0, 1), (summary.WaitingCount, summary.RetryingCount, summary.RunningCount, summary.DelayedCount));
                 Assert.Equal((job.State.At + 600_000, job.DueAt, 1), (job.DueAt, summary.NextDueAt, job.AttemptCount));
             }
@@ -78,11 +78,11 @@ public sealed class RetryBackoffTests
         QueueAlarmScenario queue = Failing(workerCount: 1, "retries:5,backoff:1m-1h");
         SimAgent sender = queue.Sender.Agent!;
         queue.Cluster.Run(5);
-        JobInfo job = Assert.Single(sender.Host.Serf.Jobs.ListDelayed(QueueAlarmScenario.Queue, 10));
+        JobInfo job = Assert.Single(sender.Host.Serf.Jobs.Queues.ListDelayed(QueueAlarmScenario.Queue, 10));
 
-        sender.Enter(node => Assert.Null(node.Jobs.Retry(job.Id, new RetryRequest(1, null), sender.Now)));
+        sender.Enter(node => Assert.Null(node.Jobs.Queues.Retry(job.Id, new RetryRequest(1, null), sender.Now)));
         queue.Cluster.Run(5);
-        sender.Enter(node => Assert.Null(node.Jobs.Cancel(job.Id, sender.Now)));
+        sender.Enter(node => Assert.Null(node.Jobs.Queues.Cancel(job.Id, sender.Now)));
         queue.Cluster.Run(200);
 
         Assert.Equal(2, _tries.Count);
@@ -190,7 +190,7 @@ public sealed class RetryBackoffTests
     }
 
     private static QueueSummary SummaryOn(SimAgent agent) =>
-        agent.Host.Serf.Jobs.Summarize(QueueAlarmScenario.Queue, agent.Now)!;
+        agent.Host.Serf.Jobs.Queues.Summarize(QueueAlarmScenario.Queue, agent.Now)!;
 
     private QueueAlarmScenario Failing(int workerCount, string options, bool send = true)
     {

@@ -63,7 +63,7 @@ public sealed class SignedJobTests
             Drain(true);
             Assert.Null(_jobs.Retry(_sender, job));
             _jobs.PassDays(1.5);
-            string reason = _sender.Agent!.Host.Serf.Jobs.Summarize(SignedJobs.Queue, _sender.Agent.Now)!.WaitReason;
+            string reason = _sender.Agent!.Host.Serf.Jobs.Queues.Summarize(SignedJobs.Queue, _sender.Agent.Now)!.WaitReason;
             Assert.Equal("its signature has expired, and a signed retry renews it", reason);
             Assert.Equal(reason + "; before: exit status 1", ReasonOf(job));
 
@@ -95,7 +95,7 @@ public sealed class SignedJobTests
         FailedJob();
         _jobs.Send(_sender, new UserEvent(0, SignedJobs.Queue, [], coalesce: false));
         _cluster.Run(5);
-        UserEvent job = _sender.Agent!.Host.Serf.Jobs.List(SignedJobs.Queue, JobPhase.Failed, 2)[1].Event;
+        UserEvent job = _sender.Agent!.Host.Serf.Jobs.Queues.List(SignedJobs.Queue, JobPhase.Failed, 2)[1].Event;
 
         Assert.All(
             [_sender, _worker],
@@ -223,7 +223,7 @@ public sealed class SignedJobTests
 
     private void Drain(bool isDraining)
     {
-        _worker.Agent!.Enter(node => node.Jobs.SetDraining(isDraining, _worker.Agent.Now));
+        _worker.Agent!.Enter(node => node.Jobs.Queues.SetDraining(isDraining, _worker.Agent.Now));
         _cluster.Run(5);
     }
 

@@ -53,10 +53,10 @@ public sealed class AcceptedJobTests
             _mail.Send(_mail.Order(Target(0, _mail.Third)));
         }
 
-        _mail.Sender.Agent!.Enter(node => node.FinishJobs(TimeSpan.FromSeconds(20), static _ => { }, _mail.Now));
+        _mail.Sender.Agent!.Enter(node => node.FinishWork(TimeSpan.FromSeconds(20), static _ => { }, _mail.Now));
         _mail.Run(25);
 
-        Assert.Equal(expected, _mail.Sender.Agent.Host.Serf.StrandedWork(_mail.Now));
+        Assert.Equal(expected, _mail.Sender.Agent.Host.Serf.Jobs.StrandedWork(_mail.Now));
     }
 
     [Fact]
@@ -64,12 +64,12 @@ public sealed class AcceptedJobTests
     {
         _mail.Form();
 
-        _mail.Worker.Agent!.Enter(node => node.SetSharedQueues([Queue], _mail.Now));
+        _mail.Worker.Agent!.Enter(node => node.Jobs.WorkQueue.SetShared([Queue], _mail.Now));
         _mail.Run(2);
         Assert.All(_mail.Cluster.Agents, agent => Assert.Equal(
             $"Queue mail: different commands share its jobs on {_mail.Worker.Name}", Assert.Single(AlarmsOn(agent)).Text));
 
-        _mail.Worker.Agent.Enter(node => node.SetSharedQueues([], _mail.Now));
+        _mail.Worker.Agent.Enter(node => node.Jobs.WorkQueue.SetShared([], _mail.Now));
         _mail.Run(2);
         Assert.All(_mail.Cluster.Agents, agent => Assert.Empty(AlarmsOn(agent)));
     }
@@ -82,10 +82,10 @@ public sealed class AcceptedJobTests
         List<EventId> ids = [_mail.Send(0).Receipt.Id, _mail.Send(0).Receipt.Id, _mail.Send(0).Receipt.Id];
         _mail.Run(120);
 
-        List<JobInfo> rest = _mail.Third.Agent!.Host.Serf.Jobs.List(Queue, phase: null, countMax: 1, after: ids[0]);
+        List<JobInfo> rest = _mail.Third.Agent!.Host.Serf.Jobs.Queues.List(Queue, phase: null, countMax: 1, after: ids[0]);
 
         Assert.Equal(ids[1], Assert.Single(rest).Id);
     }
 
-    private static List<Alarm> AlarmsOn(SimAgent agent) => QueueAlarms.Of(agent.Host.Serf.QueueConditions(agent.Now));
+    private static List<Alarm> AlarmsOn(SimAgent agent) => QueueAlarms.Of(agent.Host.Serf.Jobs.WorkQueue.Conditions.List(agent.Now));
 }

@@ -18,7 +18,7 @@ public sealed class ArrivalWaitsTests
 
     private SimAgent Third => _mail.Third.Agent!;
 
-    private IJobQueues Jobs => Third.Host.Serf.Jobs;
+    private IJobQueues Jobs => Third.Host.Serf.Jobs.Queues;
 
     private int DelayedCount => Jobs.ListDelayedIds(DelayScenario.Queue).Count;
 
@@ -85,7 +85,7 @@ public sealed class ArrivalWaitsTests
         Assert.Empty(Jobs.ListDelayedIds(DelayScenario.Queue));
         int? count = null;
 
-        Third.Enter(node => node.Jobs.AwaitAllJobs(_ => count = DelayedCount, _mail.Now));
+        Third.Enter(node => node.Jobs.Queues.AwaitAllJobs(_ => count = DelayedCount, _mail.Now));
         _mail.Run(4);
 
         Assert.Equal(2, count);
@@ -100,7 +100,7 @@ public sealed class ArrivalWaitsTests
         EventId id = exists ? _mail.Send(600).Receipt.Id : new EventId(99, 1);
         bool? isKnown = null;
 
-        Third.Enter(node => node.Jobs.AwaitJob(id, () => isKnown = Jobs.Find(id) is not null, _mail.Now));
+        Third.Enter(node => node.Jobs.Queues.AwaitJob(id, () => isKnown = Jobs.Find(id) is not null, _mail.Now));
         Assert.Null(isKnown);
         _mail.Run(1.1);
 
@@ -116,7 +116,7 @@ public sealed class ArrivalWaitsTests
         _mail.Cluster.RunUntil(() => _mail.Runs.Count == 0 ? "no run" : null, seconds: 2, step: 0.0001);
         Assert.Equal(JobPhase.Waiting, Jobs.Find(taken)!.Phase);
 
-        Third.Enter(node => Assert.Null(node.Jobs.Cancel(taken, _mail.Now) ?? node.Jobs.Cancel(stopped, _mail.Now)));
+        Third.Enter(node => Assert.Null(node.Jobs.Queues.Cancel(taken, _mail.Now) ?? node.Jobs.Queues.Cancel(stopped, _mail.Now)));
         _mail.Run(1);
 
         Assert.Equal((true, false), (Jobs.WasTakenLate(taken), Jobs.WasTakenLate(stopped)));
@@ -137,7 +137,7 @@ public sealed class ArrivalWaitsTests
         List<EventId> ids = [.. Enumerable.Range(0, 12).Select(_ => mail.Send(2).Receipt.Id)];
         mail.Cluster.RunUntil(() => mail.Runs.Count < 4 ? "too few runs" : null, seconds: 3, step: 0.0001);
         SimAgent agent = mail.Third.Agent!;
-        IJobQueues jobs = agent.Host.Serf.Jobs;
+        IJobQueues jobs = agent.Host.Serf.Jobs.Queues;
         List<EventId> cancelled = ids.FindAll(id => jobs.Find(id)!.Phase == JobPhase.Waiting);
         List<EventId>? reported = null;
 
@@ -156,7 +156,7 @@ public sealed class ArrivalWaitsTests
     private (int Count, string? Missing) AwaitAllJobs()
     {
         (int Count, string? Missing)? answer = null;
-        Third.Enter(node => node.Jobs.AwaitAllJobs(missing => answer = (DelayedCount, missing), _mail.Now));
+        Third.Enter(node => node.Jobs.Queues.AwaitAllJobs(missing => answer = (DelayedCount, missing), _mail.Now));
         _mail.Cluster.RunUntil(() => answer is null ? "the client gets no answer" : null, seconds: 5, step: 0.01);
         return answer!.Value;
     }

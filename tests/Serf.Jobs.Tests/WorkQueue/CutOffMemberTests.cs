@@ -49,15 +49,15 @@ public sealed class CutOffMemberTests
         ByteString name = ByteString.FromText("idle");
         _mail.Form();
         SimAgent agent = _mail.Sender.Agent!;
-        agent.Enter(node => Assert.Null(node.Jobs.Create(name, _mail.Now)));
+        agent.Enter(node => Assert.Null(node.Jobs.Queues.Create(name, _mail.Now)));
         _mail.Cluster.Isolate([_mail.Worker.Slot], seconds: 40);
         _mail.Run(30);
 
-        agent.Enter(node => Assert.Contains("is not deleted", node.Jobs.Delete(name, _mail.Now), StringComparison.Ordinal));
+        agent.Enter(node => Assert.Contains("is not deleted", node.Jobs.Queues.Delete(name, _mail.Now), StringComparison.Ordinal));
 
-        Assert.True(agent.Host.Serf.Jobs.IsQueue(name));
+        Assert.True(agent.Host.Serf.Jobs.Queues.IsQueue(name));
         _mail.Run(90);
-        agent.Enter(node => Assert.Null(node.Jobs.Delete(name, _mail.Now)));
+        agent.Enter(node => Assert.Null(node.Jobs.Queues.Delete(name, _mail.Now)));
     }
 
     [Fact]
@@ -86,7 +86,7 @@ public sealed class CutOffMemberTests
 
     private string? Cancel(EventId id)
     {
-        _mail.Sender.Agent!.Enter(node => Assert.Null(node.Jobs.Cancel(id, _mail.Now)));
+        _mail.Sender.Agent!.Enter(node => Assert.Null(node.Jobs.Queues.Cancel(id, _mail.Now)));
         return Confirm(RemovalScope.Jobs);
     }
 
@@ -94,7 +94,7 @@ public sealed class CutOffMemberTests
     {
         (bool hasEnded, string? missing) = (false, null);
         SimAgent agent = _mail.Sender.Agent!;
-        agent.Enter(node => node.Jobs.Confirm(text => (hasEnded, missing) = (true, text), _mail.Now, scope));
+        agent.Enter(node => node.Jobs.Queues.Confirm(text => (hasEnded, missing) = (true, text), _mail.Now, scope));
         _mail.Cluster.RunUntil(() => hasEnded ? null : "the client gets no answer", seconds: 10);
         return missing;
     }

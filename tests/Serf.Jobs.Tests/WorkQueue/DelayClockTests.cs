@@ -78,7 +78,7 @@ public sealed class DelayClockTests
         }
 
         _mail.Run(40);
-        IJobQueues queues = _mail.Worker.Agent!.Host.Serf.Jobs;
+        IJobQueues queues = _mail.Worker.Agent!.Host.Serf.Jobs.Queues;
         Assert.Equal(
             "a worker whose clock the members confirm",
             queues.WithWaits(queues.ListDelayed(Queue, 1), _mail.Now)[0].WaitsFor);

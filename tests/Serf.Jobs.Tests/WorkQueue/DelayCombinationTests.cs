@@ -21,7 +21,7 @@ public sealed class DelayCombinationTests
 {
     private readonly DelayScenario _mail = new();
 
-    private IJobQueues Jobs => _mail.Third.Agent!.Host.Serf.Jobs;
+    private IJobQueues Jobs => _mail.Third.Agent!.Host.Serf.Jobs.Queues;
 
     [Fact]
     public void A_signature_lasts_for_the_delay_and_through_a_restart()
@@ -132,7 +132,7 @@ public sealed class DelayCombinationTests
         _mail.Run(30);
         Assert.Single(Alarms());
 
-        List<Alarm> Alarms() => QueueAlarms.Of(_mail.Third.Agent!.Host.Serf.QueueConditions(_mail.Now));
+        List<Alarm> Alarms() => QueueAlarms.Of(_mail.Third.Agent!.Host.Serf.Jobs.WorkQueue.Conditions.List(_mail.Now));
     }
 
     [Fact]
@@ -266,7 +266,7 @@ public sealed class DelayCombinationTests
         _mail.Run(1);
         Assert.Equal([job.Receipt.Id], Jobs.ListDelayedIds(Queue));
 
-        _mail.Third.Agent!.Enter(node => Assert.Null(node.Jobs.Cancel(job.Receipt.Id, _mail.Now)));
+        _mail.Third.Agent!.Enter(node => Assert.Null(node.Jobs.Queues.Cancel(job.Receipt.Id, _mail.Now)));
         _mail.KillAll();
         _mail.StartAll();
         _mail.Run(60);
@@ -280,15 +280,15 @@ public sealed class DelayCombinationTests
     {
         _mail.Worker.Handlers.Clear();
         _mail.Form();
-        _mail.Third.Agent!.Enter(node => Assert.Null(node.Jobs.Create(Queue, _mail.Now)));
+        _mail.Third.Agent!.Enter(node => Assert.Null(node.Jobs.Queues.Create(Queue, _mail.Now)));
         _mail.Run(2);
         SentJob job = _mail.Send(30);
         _mail.Run(1);
 
-        _mail.Third.Agent.Enter(node => Assert.Null(node.Jobs.Delete(Queue, _mail.Now)));
+        _mail.Third.Agent.Enter(node => Assert.Null(node.Jobs.Queues.Delete(Queue, _mail.Now)));
         _mail.Run(2);
 
-        Assert.Equal(JobOutcome.Skipped, _mail.Sender.Agent!.Host.Serf.Jobs.FindEnd(job.Receipt.Id)?.Outcome);
+        Assert.Equal(JobOutcome.Skipped, _mail.Sender.Agent!.Host.Serf.Jobs.Queues.FindEnd(job.Receipt.Id)?.Outcome);
     }
 
     [Fact]
@@ -297,7 +297,7 @@ public sealed class DelayCombinationTests
         _mail.Third.Handlers.Add("one:mail=work");
         _mail.Form();
         SentJob job = _mail.Send(_mail.Order(40), _mail.Worker);
-        Assert.Equal(0, _mail.Worker.Agent!.Host.Serf.Jobs.HeldCount);
+        Assert.Equal(0, _mail.Worker.Agent!.Host.Serf.Jobs.Queues.HeldCount);
 
         _mail.Worker.Agent.Terminate(leaves: true, static () => { });
         _mail.Run(10);
@@ -320,13 +320,13 @@ public sealed class DelayCombinationTests
         Assert.Equal("Queue mail: no room, so further delayed jobs are refused", Alarms().Single().Text);
 
         // Ordinary jobs keep a quarter of the room.
-        _mail.Cluster.Agents.ToList().ForEach(agent => agent.Enter(node => node.Jobs.SetDraining(true, _mail.Now)));
+        _mail.Cluster.Agents.ToList().ForEach(agent => agent.Enter(node => node.Jobs.Queues.SetDraining(true, _mail.Now)));
         int count = Enumerable.Range(0, 100)
             .TakeWhile(_ => _mail.TrySend(_mail.Order(0) with { Payload = new byte[8000] }).Rejection is null).Count();
         Assert.InRange(count, 14, 17);
         Assert.Equal("Queue mail: no room, so new jobs are refused", Alarms().Single().Text);
 
-        List<Alarm> Alarms() => QueueAlarms.Of(_mail.Sender.Agent!.Host.Serf.QueueConditions(_mail.Now));
+        List<Alarm> Alarms() => QueueAlarms.Of(_mail.Sender.Agent!.Host.Serf.Jobs.WorkQueue.Conditions.List(_mail.Now));
     }
 
     [Fact]
@@ -347,8 +347,8 @@ public sealed class DelayCombinationTests
 
     private void Drain(double seconds)
     {
-        _mail.Worker.Agent!.Enter(node => node.Jobs.SetDraining(true, _mail.Now));
+        _mail.Worker.Agent!.Enter(node => node.Jobs.Queues.SetDraining(true, _mail.Now));
         _mail.Run(seconds);
-        _mail.Worker.Agent.Enter(node => node.Jobs.SetDraining(false, _mail.Now));
+        _mail.Worker.Agent.Enter(node => node.Jobs.Queues.SetDraining(false, _mail.Now));
     }
 }

@@ -20,7 +20,7 @@ public sealed class DelayCostTests(ITestOutputHelper output)
 
     private readonly DelayScenario _mail = new();
 
-    private long VisitCount => _mail.Cluster.Agents.Sum(static one => ((QueueAdministration)one.Host.Serf.Jobs).VisitCount);
+    private long VisitCount => _mail.Cluster.Agents.Sum(static one => ((QueueAdministration)one.Host.Serf.Jobs.Queues).VisitCount);
 
     [Fact]
     public void They_share_their_pages_and_their_memory_returns()
@@ -109,8 +109,8 @@ public sealed class DelayCostTests(ITestOutputHelper output)
         _mail.StartAll();
         _mail.Run(60);
 
-        Assert.Equal(JobOutcome.Ok, _mail.Worker.Agent!.Host.Serf.Jobs.FindEnd(job.Receipt.Id)?.Outcome);
-        Assert.Null(_mail.Third.Agent!.Host.Serf.Jobs.Find(job.Receipt.Id));
+        Assert.Equal(JobOutcome.Ok, _mail.Worker.Agent!.Host.Serf.Jobs.Queues.FindEnd(job.Receipt.Id)?.Outcome);
+        Assert.Null(_mail.Third.Agent!.Host.Serf.Jobs.Queues.Find(job.Receipt.Id));
     }
 
     private void SendMany(int count, Func<int, double> delayOf)

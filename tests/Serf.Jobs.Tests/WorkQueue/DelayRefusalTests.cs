@@ -129,6 +129,6 @@ public sealed class DelayRefusalTests
         Assert.StartsWith(EventRejection.UndelayablePrefix, rejection?.Text);
         Assert.Contains(cause, rejection!.Text, StringComparison.Ordinal);
         Assert.Empty(_mail.Runs);
-        Assert.All(_mail.Cluster.Agents, static agent => Assert.Empty(agent.Host.Serf.Jobs.List(Queue, phase: null, 1)));
+        Assert.All(_mail.Cluster.Agents, static agent => Assert.Empty(agent.Host.Serf.Jobs.Queues.List(Queue, phase: null, 1)));
     }
 }

@@ -59,9 +59,9 @@ public sealed class EventsWhileStoresAreDownTests
     {
         byte[] journal = [.. _folders[0].Files[JobJournal.File]];
         Send("item", "before");
-        _sender.Serf.ConfigureJobs(HandlerRule.Parse("user:item=log"), 1, _world.Now);
+        _sender.Serf.Jobs.WorkQueue.Configure(HandlerRule.Parse("user:item=log"), 1, _world.Now);
         Send("item", "handled");
-        _sender.Serf.ConfigureJobs([], 1, _world.Now);
+        _sender.Serf.Jobs.WorkQueue.Configure([], 1, _world.Now);
         Send("item", "after");
         Return(0, _sender);
         if (losesJournal)
@@ -96,16 +96,16 @@ public sealed class EventsWhileStoresAreDownTests
         Return(1, _sender, "user:item=log", "one:item=work");
         Return(0, _sender);
 
-        Assert.Equal(1, _stores[0].Serf.JobTables.Open);
+        Assert.Equal(1, _stores[0].Serf.Jobs.WorkQueue.Tables.Open);
     }
 
     [Fact]
     public void A_job_that_has_ended_meanwhile_does_not_come_back()
     {
-        Assert.Null(_sender.Serf.Jobs.Create(_name, _world.Now));
+        Assert.Null(_sender.Serf.Jobs.Queues.Create(_name, _world.Now));
         Send("item", "ended");
         Send("item", "open");
-        Assert.Null(_sender.Serf.Jobs.Cancel(_sender.Serf.Jobs.List(_name, phase: null, 9)[0].Id, _world.Now));
+        Assert.Null(_sender.Serf.Jobs.Queues.Cancel(_sender.Serf.Jobs.Queues.List(_name, phase: null, 9)[0].Id, _world.Now));
         Return(0, _sender);
 
         Assert.Equal(["open"], Payloads(0));
@@ -124,7 +124,7 @@ public sealed class EventsWhileStoresAreDownTests
             ClusterWorld.Plain with { ExpectsPeers = true },
             address: _stores[index].Address,
             store: _folders[index],
-            prepare: node => node.ConfigureJobs(
+            prepare: node => node.Jobs.WorkQueue.Configure(
                 [.. handlers.SelectMany(static one => HandlerRule.Parse(one))], 1, _world.Now));
         _stores[index].Join([seed]);
         _world.Run(15);
@@ -132,14 +132,14 @@ public sealed class EventsWhileStoresAreDownTests
 
     private string[] JobsOfNewQueue(int index)
     {
-        Assert.Null(_stores[index].Serf.Jobs.Create(_name, _world.Now));
+        Assert.Null(_stores[index].Serf.Jobs.Queues.Create(_name, _world.Now));
         _world.Run(10);
         return Payloads(index);
     }
 
     private string[] Payloads(int index) =>
     [
-        .. _stores[index].Serf.Jobs.List(_name, phase: null, 9)
+        .. _stores[index].Serf.Jobs.Queues.List(_name, phase: null, 9)
             .Select(static job => ByteString.Copy(job.Event.Payload).ToString()),
     ];
 }

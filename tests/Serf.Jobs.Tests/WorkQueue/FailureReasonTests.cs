@@ -35,14 +35,14 @@ public sealed class FailureReasonTests
         _member = _world.Add("member", store: _store);
         _member.Join([_sender]);
         _world.Run(10);
-        Assert.Null(_sender.Serf.Jobs.Create(_queue, _world.Now));
+        Assert.Null(_sender.Serf.Jobs.Queues.Create(_queue, _world.Now));
         _world.Run(10);
 
         SetConnected(false);
         _sender.BeginEvent("q", "photo");
         _world.Run(0.1);
-        _id = Assert.Single(_sender.Serf.Jobs.ListWaiting(_queue));
-        Assert.Null(_member.Serf.Jobs.Find(_id));
+        _id = Assert.Single(_sender.Serf.Jobs.Queues.ListWaiting(_queue));
+        Assert.Null(_member.Serf.Jobs.Queues.Find(_id));
     }
 
     [Fact]
@@ -101,7 +101,7 @@ public sealed class FailureReasonTests
 
     private static void AssertHasReason(SerfHost host)
     {
-        JobInfo job = Assert.Single(host.Serf.Jobs.List(_queue, JobPhase.Failed, 10));
+        JobInfo job = Assert.Single(host.Serf.Jobs.Queues.List(_queue, JobPhase.Failed, 10));
         Assert.Equal(Reason, job.State.Reason.ToString());
         host.Serf.Verify();
     }

@@ -75,7 +75,7 @@ public sealed class FreedKeyTests
         Restart();
 
         Assert.All(_mail.Cluster.Machines, machine =>
-            Assert.NotNull(machine.Agent!.Host.Serf.Jobs.FindEnd(CompletionIndex.FreeMarkOf(first))));
+            Assert.NotNull(machine.Agent!.Host.Serf.Jobs.Queues.FindEnd(CompletionIndex.FreeMarkOf(first))));
     }
 
     [Theory]
@@ -102,7 +102,7 @@ public sealed class FreedKeyTests
     public void An_expired_job_frees_its_key()
     {
         _mail.Form();
-        _mail.Worker.Agent!.Enter(node => node.Jobs.SetDraining(true, _mail.Now));
+        _mail.Worker.Agent!.Enter(node => node.Jobs.Queues.SetDraining(true, _mail.Now));
         EventId first = _mail.Send(Order(0) with { Lifetime = 1 }).Receipt.Id;
         _mail.Run(1.5);
         Assert.Equal(EventRejectionKind.Overload, _mail.TrySend(Order(0)).Rejection?.Kind);
@@ -120,7 +120,7 @@ public sealed class FreedKeyTests
         EventId failed = SendFailing();
 
         EventRejection? rejection = _mail.TrySend(Order(0)).Rejection;
-        _mail.Sender.Agent!.Enter(node => node.Jobs.Retry(failed, new RetryRequest(1, null), _mail.Now));
+        _mail.Sender.Agent!.Enter(node => node.Jobs.Queues.Retry(failed, new RetryRequest(1, null), _mail.Now));
 
         Assert.Equal(EventRejectionKind.FailedJob, rejection?.Kind);
         Assert.Contains($"serf queue -retry={failed}", rejection!.Text, StringComparison.Ordinal);
@@ -150,7 +150,7 @@ public sealed class FreedKeyTests
 
     private void Cancel(EventId id)
     {
-        _mail.Sender.Agent!.Enter(node => Assert.Null(node.Jobs.Cancel(id, _mail.Now)));
+        _mail.Sender.Agent!.Enter(node => Assert.Null(node.Jobs.Queues.Cancel(id, _mail.Now)));
         _mail.Run(1);
     }
 

@@ -21,7 +21,7 @@ public sealed class JobAntiEntropyTests
         outgoing.Join([node]);
         other.Join([node]);
         world.Run(10);
-        Assert.Null(node.Serf.Jobs.Create(ByteString.FromText("q"), world.Now));
+        Assert.Null(node.Serf.Jobs.Queues.Create(ByteString.FromText("q"), world.Now));
         world.Run(10);
 
         // The second hello waits for the pause after the first fetch. Meanwhile, tags displace the member's release.
@@ -31,13 +31,13 @@ public sealed class JobAntiEntropyTests
         Hear(node, "outgoing"u8, differing);
         outgoing.SetTags(("k", new string('v', 504)));
         world.Run(2);
-        Assert.False(outgoing.Serf.SharesWork);
+        Assert.False(outgoing.Serf.Jobs.SharesWork);
 
         EventId id = new(1, 1);
         Hear(other, "node"u8, new JobCompletions(1, [new JobCompletion(id, JobOutcome.Ok, Node: 7, At: 1)]));
         world.Run(30);
 
-        Assert.NotNull(node.Serf.Jobs.FindEnd(id));
+        Assert.NotNull(node.Serf.Jobs.Queues.FindEnd(id));
         node.Serf.Verify();
     }
 

@@ -22,7 +22,7 @@ public sealed class JobDepositTests
     public void A_confirmed_job_survives_a_power_cut_of_all_nodes(bool hasFullDisk)
     {
         Form(hasFullDisk);
-        _mail.Worker.Agent!.Enter(node => node.Jobs.SetDraining(true, _mail.Now));
+        _mail.Worker.Agent!.Enter(node => node.Jobs.Queues.SetDraining(true, _mail.Now));
 
         SentJob job = _mail.Send(0);
         Assert.InRange((_mail.Now - job.CalledAt).TotalSeconds, 0, 0.5);
@@ -73,7 +73,7 @@ public sealed class JobDepositTests
     public void Another_member_confirms_while_one_is_frozen(int slot)
     {
         Form(hasFullDisk: false);
-        _mail.Worker.Agent!.Enter(node => node.Jobs.SetDraining(true, _mail.Now));
+        _mail.Worker.Agent!.Enter(node => node.Jobs.Queues.SetDraining(true, _mail.Now));
         _mail.Cluster.Machines[slot].Agent!.Freeze(20);
 
         SentJob job = _mail.Send(0);
@@ -86,7 +86,7 @@ public sealed class JobDepositTests
     {
         (_mail.Worker.HasDefaultStore, _mail.Third.HasDefaultStore) = (true, true);
         Form(hasFullDisk: false);
-        _mail.Worker.Agent!.Enter(node => node.Jobs.SetDraining(true, _mail.Now));
+        _mail.Worker.Agent!.Enter(node => node.Jobs.Queues.SetDraining(true, _mail.Now));
         _mail.Run(2);
         _mail.Worker.FillDisk(DiskParts.Store, 100);
         _mail.Third.FillDisk(DiskParts.Store, 100);
@@ -156,7 +156,7 @@ public sealed class JobDepositTests
         }
 
         _mail.Form();
-        Assert.True(_mail.Sender.Agent!.Host.Serf.Jobs.IsQueue(Queue));
+        Assert.True(_mail.Sender.Agent!.Host.Serf.Jobs.Queues.IsQueue(Queue));
         if (hasFullDisk)
         {
             _mail.Sender.FillDisk(DiskParts.Store, fullSeconds);

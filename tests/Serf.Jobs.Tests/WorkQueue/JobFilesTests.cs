@@ -18,7 +18,7 @@ public sealed class JobFilesTests
 {
     private readonly DelayScenario _mail = new();
 
-    private long VisitCount => _mail.Cluster.Agents.Sum(static one => one.Host.Serf.JobCopies.VisitCount);
+    private long VisitCount => _mail.Cluster.Agents.Sum(static one => one.Host.Serf.Jobs.Copies.VisitCount);
 
     [Theory]
     [InlineData(true, false)]
@@ -318,9 +318,9 @@ public sealed class JobFilesTests
     {
         bool isFinished = false;
         SimAgent agent = _mail.Sender.Agent!;
-        agent.Enter(node => node.FinishJobs(TimeSpan.FromSeconds(20), _ => isFinished = true, _mail.Now, retires: true));
+        agent.Enter(node => node.FinishWork(TimeSpan.FromSeconds(20), _ => isFinished = true, _mail.Now, retires: true));
         _mail.Cluster.RunUntil(() => isFinished ? null : "the sender still waits", seconds: 60, step: 0.001);
-        return agent.Host.Serf.StrandedWork(_mail.Now);
+        return agent.Host.Serf.Jobs.StrandedWork(_mail.Now);
     }
 
     private void AssertRunsWithFiles(SentJob job, SentFiles files)
@@ -351,7 +351,7 @@ public sealed class JobFilesTests
 
     private void Cancel(SentJob job)
     {
-        _mail.Sender.Agent!.Enter(node => Assert.Null(node.Jobs.Cancel(job.Receipt.Id, _mail.Now)));
+        _mail.Sender.Agent!.Enter(node => Assert.Null(node.Jobs.Queues.Cancel(job.Receipt.Id, _mail.Now)));
         _mail.Run(20);
     }
 

@@ -88,9 +88,9 @@ public sealed class JobInvariantTests
     {
         ClusterWorld world = new(1);
         SerfHost host = world.Add("worker", store: new MemoryDirectory());
-        host.Serf.ConfigureJobs(HandlerRule.Parse("one:q=work"), processCountMax: 1, world.Now);
+        host.Serf.Jobs.WorkQueue.Configure(HandlerRule.Parse("one:q=work"), processCountMax: 1, world.Now);
         Handler handler = new();
-        host.Serf.WorkQueue.Want(handler, [ByteString.FromText("q")], 1, world.Now);
+        host.Serf.Jobs.WorkQueue.Want(handler, [ByteString.FromText("q")], 1, world.Now);
         host.BeginEvent("q", "job");
         world.Run(5);
         host.Serf.Verify();

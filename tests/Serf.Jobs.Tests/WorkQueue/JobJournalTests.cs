@@ -24,7 +24,7 @@ public sealed class JobJournalTests
         MemoryDirectory folder = new();
         SerfHost host = world.Add("n0", ClusterWorld.Plain with { UserEventSizeMax = 9216 }, store: folder);
         world.Run(2);
-        Assert.Null(host.Serf.Jobs.Create(ByteString.FromText("item"), world.Now));
+        Assert.Null(host.Serf.Jobs.Queues.Create(ByteString.FromText("item"), world.Now));
         world.Run(2);
         List<string> sent = [];
         for (int burst = 0; burst < 2; burst++)

@@ -116,7 +116,7 @@ public sealed class JobMarkerTests
         world.Run(2);
 
         Assert.Matches(error ?? "^$", Assert.Single(errors));
-        Assert.Equal(error is null ? 1 : 0, world.Hosts[0].Serf.Jobs.CountOpen(_name));
+        Assert.Equal(error is null ? 1 : 0, world.Hosts[0].Serf.Jobs.Queues.CountOpen(_name));
     }
 
     [Theory]
@@ -124,7 +124,7 @@ public sealed class JobMarkerTests
     [InlineData("user:queue=work", false)]
     public void Deciding_about_the_same_name_again_allocates_nothing(string handler, bool isMarked)
     {
-        IPartObserver sender = Cluster(handler, ProgramRelease.Current).Hosts[1].Serf;
+        IQueueDirectory sender = Cluster(handler, ProgramRelease.Current).Hosts[1].Serf.Jobs.WorkQueue;
         ByteString marked = default;
 
         Assert.Equal(0, Allocation.Least(() => marked = sender.MarkedName(_name.Span)));
@@ -200,7 +200,7 @@ public sealed class JobMarkerTests
         {
             SerfOptions options = ClusterWorld.Plain with { AnnouncedRelease = own };
             SerfHost host = world.Add($"n{world.Hosts.Count}", options, store: new MemoryDirectory());
-            host.Serf.ConfigureJobs(world.Hosts.Count == 1 ? [.. HandlerRule.Parse(handler)] : [], 1, world.Now);
+            host.Serf.Jobs.WorkQueue.Configure(world.Hosts.Count == 1 ? [.. HandlerRule.Parse(handler)] : [], 1, world.Now);
             if (world.Hosts.Count > 1)
             {
                 host.Join(world.Hosts.Take(1));

@@ -28,22 +28,22 @@ public sealed class JobUpdateTests
         world.Run(0.9);
         world.Net.PacketPasses = world.Net.StreamPasses = (from, to) => from != seedNode && to != seedNode;
         Handler handler = new();
-        worker.Serf.WorkQueue.Want(handler, [ByteString.FromText("q")], 1, world.Now);
+        worker.Serf.Jobs.WorkQueue.Want(handler, [ByteString.FromText("q")], 1, world.Now);
         worker.BeginEvent("q", "job");
         world.Run(0.1);
         HandlerInvocation run = Assert.Single(handler.Runs);
         Assert.Null(member.StatusOf("worker"));
 
-        worker.Serf.WorkQueue.Finish(run.Lease!, new RunOutcome(null), isOver: true, world.Now);
+        worker.Serf.Jobs.WorkQueue.Finish(run.Lease!, new RunOutcome(null), isOver: true, world.Now);
         world.Run(1);
 
-        Assert.NotNull(member.Serf.Jobs.FindEnd(((UserEvent)run.Event).Id));
+        Assert.NotNull(member.Serf.Jobs.Queues.FindEnd(((UserEvent)run.Event).Id));
     }
 
     private static SerfHost AddWorker(ClusterWorld world, string name)
     {
         SerfHost host = world.Add(name, ClusterWorld.Plain, store: new MemoryDirectory());
-        host.Serf.ConfigureJobs(HandlerRule.Parse("one:q=work"), processCountMax: 1, world.Now);
+        host.Serf.Jobs.WorkQueue.Configure(HandlerRule.Parse("one:q=work"), processCountMax: 1, world.Now);
         return host;
     }
 

@@ -26,7 +26,7 @@ public sealed class KeyedSenderTests
     public KeyedSenderTests()
     {
         _worker = _world.Add("worker", ClusterWorld.Plain, store: new MemoryDirectory());
-        _worker.Serf.ConfigureJobs([.. HandlerRule.Parse("one:queue,one:other,user:news=work")], 1, _world.Now);
+        _worker.Serf.Jobs.WorkQueue.Configure([.. HandlerRule.Parse("one:queue,one:other,user:news=work")], 1, _world.Now);
         _sender = Join("sender", _disk);
         _world.Run(12);
     }
@@ -127,7 +127,7 @@ public sealed class KeyedSenderTests
         _world.Run(3);
 
         Assert.Equal(fault is null, Send(_sender, Order("a")).IsRepeat);
-        Assert.Equal(1, _worker.Serf.Jobs.CountOpen(_queue));
+        Assert.Equal(1, _worker.Serf.Jobs.Queues.CountOpen(_queue));
     }
 
     [Fact]
@@ -140,7 +140,7 @@ public sealed class KeyedSenderTests
         _disk.LosePower();
         _disk.Replace(JobJournal.File, journal);
         SerfHost restarted = _world.Add("sender", ClusterWorld.Plain, store: _disk);
-        Assert.Equal(0, restarted.Serf.Jobs.CountOpen(_queue));
+        Assert.Equal(0, restarted.Serf.Jobs.Queues.CountOpen(_queue));
 
         restarted.Join([_worker]);
         EventReceipt repeat = Send(restarted, Order("a"));
@@ -207,7 +207,7 @@ public sealed class KeyedSenderTests
         _world.Run(5);
 
         Assert.Equal(answers[0].Single(), answers[1].Single());
-        Assert.Equal(1, _worker.Serf.Jobs.CountOpen(_queue));
+        Assert.Equal(1, _worker.Serf.Jobs.Queues.CountOpen(_queue));
     }
 
     [Fact]
@@ -246,7 +246,7 @@ public sealed class KeyedSenderTests
     private SerfHost Join(string name, MemoryDirectory? store, SerfOptions? options = null)
     {
         SerfHost host = _world.Add(name, options ?? ClusterWorld.Plain, store: store);
-        host.Serf.ConfigureJobs([], 1, _world.Now);
+        host.Serf.Jobs.WorkQueue.Configure([], 1, _world.Now);
         host.Join([_worker]);
         _world.Run(2);
         return host;

@@ -69,7 +69,7 @@ public sealed class LargeJobTests
         Assert.Equal((2, 1), (RunCountOf(job), SummaryOn(_mail.Sender).FailedCount));
 
         _mail.Program = static _ => { };
-        _mail.Third.Agent!.Enter(node => Assert.Null(node.Jobs.Retry(job.Receipt.Id, new(1, null), _mail.Now)));
+        _mail.Third.Agent!.Enter(node => Assert.Null(node.Jobs.Queues.Retry(job.Receipt.Id, new(1, null), _mail.Now)));
         _mail.Run(300);
 
         Assert.Equal((3, 0), (RunCountOf(job), HolderCount));
@@ -173,9 +173,9 @@ public sealed class LargeJobTests
         _mail.Run(100);
 
         Assert.Equal(750_000 / (100_000 + FileSet.Overhead), jobs.Count(static job => job.Rejection is null));
-        Assert.Equal("mail", Assert.Single(_mail.Sender.Agent!.Host.Serf.PayloadRefusals.List(_mail.Now)).Key);
+        Assert.Equal("mail", Assert.Single(_mail.Sender.Agent!.Host.Serf.Jobs.PayloadRefusals.List(_mail.Now)).Key);
         _mail.Run(200);
-        Assert.Empty(_mail.Sender.Agent!.Host.Serf.PayloadRefusals.List(_mail.Now));
+        Assert.Empty(_mail.Sender.Agent!.Host.Serf.Jobs.PayloadRefusals.List(_mail.Now));
     }
 
     [Fact]
@@ -294,7 +294,7 @@ public sealed class LargeJobTests
         SimAgent agent = _mail.Sender.Agent!;
         _mail.Sender.IsRetired = true;
         agent.NoteEnding(leaves: true, retires: true);
-        agent.Enter(node => node.FinishJobs(TimeSpan.FromSeconds(20), static _ => { }, _mail.Now, retires: true));
+        agent.Enter(node => node.FinishWork(TimeSpan.FromSeconds(20), static _ => { }, _mail.Now, retires: true));
         _mail.Run(5);
         List<EventRejection?> answers = [];
         List<EventOrder> orders = [.. Enumerable.Range(0, 8).Select(_ => Order(600_000, delay: 60))];

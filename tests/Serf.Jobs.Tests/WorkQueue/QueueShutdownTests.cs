@@ -18,21 +18,21 @@ public sealed class QueueShutdownTests
         SerfHost other = world.Add("other", store: new MemoryDirectory());
         other.Join([node]);
         world.Run(10);
-        Assert.Null(node.Serf.Jobs.Create(name, world.Now));
+        Assert.Null(node.Serf.Jobs.Queues.Create(name, world.Now));
         node.BeginEvent("q", "");
         world.Run(10);
-        EventId id = Assert.Single(other.Serf.Jobs.List(name, phase: null, int.MaxValue)).Id;
+        EventId id = Assert.Single(other.Serf.Jobs.Queues.List(name, phase: null, int.MaxValue)).Id;
         world.Net.StreamPasses = static (_, _) => false;
         world.Net.Loss = 1;
-        Assert.Null(node.Serf.Jobs.Cancel(id, world.Now));
+        Assert.Null(node.Serf.Jobs.Queues.Cancel(id, world.Now));
         world.Run(3.3);
 
-        node.Serf.FinishJobs(TimeSpan.FromSeconds(20), static _ => { }, world.Now);
+        node.Serf.FinishWork(TimeSpan.FromSeconds(20), static _ => { }, world.Now);
         world.Run(0.2);
-        Assert.Null(other.Serf.Jobs.FindEnd(id));
+        Assert.Null(other.Serf.Jobs.Queues.FindEnd(id));
         world.Net.Loss = 0;
         world.Run(1);
 
-        Assert.NotNull(other.Serf.Jobs.FindEnd(id));
+        Assert.NotNull(other.Serf.Jobs.Queues.FindEnd(id));
     }
 }

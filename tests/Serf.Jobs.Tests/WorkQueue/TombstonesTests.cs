@@ -55,7 +55,7 @@ public sealed class TombstonesTests
         DelayScenario mail = new();
         mail.Form();
         List<EventId> ids = [mail.Send(0).Receipt.Id, mail.Send(600).Receipt.Id];
-        mail.Sender.Agent!.Enter(node => Assert.Null(node.Jobs.Cancel(ids[1], mail.Now)));
+        mail.Sender.Agent!.Enter(node => Assert.Null(node.Jobs.Queues.Cancel(ids[1], mail.Now)));
         mail.Run(2);
         mail.KillAll();
         mail.StartAll();
@@ -68,6 +68,6 @@ public sealed class TombstonesTests
 
         Assert.Equal(
             [new JobCompletion(ids[0], JobOutcome.Ok, 0, 0), new JobCompletion(ids[1], JobOutcome.Skipped, 0, 0)],
-            ids.ConvertAll(later.Agent!.Host.Serf.Jobs.FindEnd));
+            ids.ConvertAll(later.Agent!.Host.Serf.Jobs.Queues.FindEnd));
     }
 }

@@ -40,19 +40,19 @@ public sealed class UnhandledEventsTests
         Assert.Equal(2, WaitingCount(_host));
 
         _world.Run(Age / 2);
-        Assert.Empty(_host.Serf.Jobs.Summarize(_world.Now));
+        Assert.Empty(_host.Serf.Jobs.Queues.Summarize(_world.Now));
     }
 
     [Fact]
     public void An_event_tells_until_when_it_is_kept_and_a_job_does_not()
     {
         Send(1);
-        JobInfo kept = Assert.Single(_host.Serf.Jobs.List(_name, phase: null, 9));
+        JobInfo kept = Assert.Single(_host.Serf.Jobs.Queues.List(_name, phase: null, 9));
         Assert.Equal(kept.SentAt + (Age * 1000), kept.KeptUntil);
 
         Create(_host);
 
-        Assert.Equal(0, _host.Serf.Jobs.Find(kept.Id)!.KeptUntil);
+        Assert.Equal(0, _host.Serf.Jobs.Queues.Find(kept.Id)!.KeptUntil);
     }
 
     [Fact]
@@ -188,9 +188,9 @@ public sealed class UnhandledEventsTests
     public void Events_from_the_time_of_a_handler_are_no_jobs_and_the_others_are()
     {
         Send("before");
-        _host.Serf.ConfigureJobs(HandlerRule.Parse("user=log"), 1, _world.Now);
+        _host.Serf.Jobs.WorkQueue.Configure(HandlerRule.Parse("user=log"), 1, _world.Now);
         Send("handled");
-        _host.Serf.ConfigureJobs([], 1, _world.Now);
+        _host.Serf.Jobs.WorkQueue.Configure([], 1, _world.Now);
         Send("after");
         _world.Run(2);
         Restart(downSeconds: 1);
@@ -215,7 +215,7 @@ public sealed class UnhandledEventsTests
         }
 
         _world.Run(seconds);
-        other.Serf.ConfigureJobs(HandlerRule.Parse("user:item=log"), 1, _world.Now);
+        other.Serf.Jobs.WorkQueue.Configure(HandlerRule.Parse("user:item=log"), 1, _world.Now);
         _host.BeginEvent("item", "after");
         _world.Run(2);
 
@@ -280,12 +280,12 @@ public sealed class UnhandledEventsTests
         Restart(downSeconds: 1);
         Assert.Equal(listed, Listed().Select(static job => job.Id));
 
-        Assert.Null(_host.Serf.Jobs.Cancel(listed[^1], _world.Now));
+        Assert.Null(_host.Serf.Jobs.Queues.Cancel(listed[^1], _world.Now));
         Assert.Equal(WaitingRanges.ListedCountMax + 49, WaitingCount(_host));
         Create(_host);
 
         Assert.Equal(WaitingRanges.ListedCountMax + 49, WaitingCount(_host));
-        Assert.Null(_host.Serf.Jobs.Find(listed[^1]));
+        Assert.Null(_host.Serf.Jobs.Queues.Find(listed[^1]));
     }
 
     [Fact]
@@ -296,7 +296,7 @@ public sealed class UnhandledEventsTests
         _world.Run(2);
         Send(1);
 
-        Assert.Null(_host.Serf.Jobs.Delete(_name, _world.Now));
+        Assert.Null(_host.Serf.Jobs.Queues.Delete(_name, _world.Now));
         _world.Run(3);
         Create(_host);
         _world.Run(10);
@@ -358,17 +358,17 @@ public sealed class UnhandledEventsTests
         _world.Kill(other);
         sender.BeginEvent("item", "waits");
         _world.Run(1);
-        _host.Serf.ConfigureJobs(HandlerRule.Parse("user:item=log"), 1, _world.Now);
+        _host.Serf.Jobs.WorkQueue.Configure(HandlerRule.Parse("user:item=log"), 1, _world.Now);
         _world.Run(1);
         sender.BeginEvent("item", "handled");
         _world.Run(1);
-        _host.Serf.ConfigureJobs([], 1, _world.Now);
+        _host.Serf.Jobs.WorkQueue.Configure([], 1, _world.Now);
         other = Return(other, folder);
         _world.Kill(_host);
 
         Create(other);
 
-        JobInfo job = Assert.Single(other.Serf.Jobs.List(_name, phase: null, 9));
+        JobInfo job = Assert.Single(other.Serf.Jobs.Queues.List(_name, phase: null, 9));
         Assert.Equal("waits"u8.ToArray(), job.Event.Payload);
     }
 
@@ -478,11 +478,11 @@ public sealed class UnhandledEventsTests
         late.Join([_host], ignoreOld: true);
         _world.Run(6);
 
-        Assert.Null(_host.Serf.Jobs.Cancel(Listed()[0].Id, _world.Now));
+        Assert.Null(_host.Serf.Jobs.Queues.Cancel(Listed()[0].Id, _world.Now));
         _world.Run(2);
         Assert.Equal(4, WaitingCount(late));
 
-        Assert.Null(_host.Serf.Jobs.Delete(_name, _world.Now));
+        Assert.Null(_host.Serf.Jobs.Queues.Delete(_name, _world.Now));
         _world.Run(2);
         Create(late);
         Assert.Equal(0, JobCount(late));
@@ -509,7 +509,7 @@ public sealed class UnhandledEventsTests
         Send(2 * WaitingRanges.ListedCountMax);
         _world.Run(2);
         _world.Kill(other);
-        Assert.Null(_host.Serf.Jobs.Delete(_name, _world.Now));
+        Assert.Null(_host.Serf.Jobs.Queues.Delete(_name, _world.Now));
         Create(_host);
 
         // A new agent no longer announces the deletion.
@@ -518,14 +518,14 @@ public sealed class UnhandledEventsTests
         other = Return(other, folder);
 
         Assert.Equal([0, 0], _world.Hosts.Select(WaitingCount));
-        Assert.NotNull(other.Serf.Jobs.Summarize(_name, _world.Now));
+        Assert.NotNull(other.Serf.Jobs.Queues.Summarize(_name, _world.Now));
     }
 
     [Fact]
     public void An_event_from_before_its_senders_join_does_not_wait_if_a_member_has_a_handler()
     {
         (SerfHost other, _) = AddMember();
-        other.Serf.ConfigureJobs(HandlerRule.Parse("user:item=log"), 1, _world.Now);
+        other.Serf.Jobs.WorkQueue.Configure(HandlerRule.Parse("user:item=log"), 1, _world.Now);
         Send(3);
         SerfHost early = _world.Add("n2", store: Folder());
         early.BeginEvent("item", "early");
@@ -543,7 +543,7 @@ public sealed class UnhandledEventsTests
     public void The_handler_of_a_member_that_was_removed_no_longer_counts()
     {
         (SerfHost other, _) = AddMember();
-        other.Serf.ConfigureJobs(HandlerRule.Parse("user:item=log"), 1, _world.Now);
+        other.Serf.Jobs.WorkQueue.Configure(HandlerRule.Parse("user:item=log"), 1, _world.Now);
         _world.Run(1);
         _world.Kill(other);
         _world.Run(20);
@@ -562,7 +562,7 @@ public sealed class UnhandledEventsTests
         (SerfHost other, MemoryDirectory folder) = AddMember();
         _world.Kill(other);
         Send(5);
-        Assert.Null(_host.Serf.Jobs.Delete(_name, _world.Now));
+        Assert.Null(_host.Serf.Jobs.Queues.Delete(_name, _world.Now));
         _world.Run(2);
         other = _world.Add("n1", address: other.Address, store: folder);
         _world.Kill(_host);
@@ -585,7 +585,7 @@ public sealed class UnhandledEventsTests
         Send(3);
         _world.Run(1);
 
-        Assert.Null(other.Serf.Jobs.Cancel(Listed()[0].Id, _world.Now));
+        Assert.Null(other.Serf.Jobs.Queues.Cancel(Listed()[0].Id, _world.Now));
         _world.Run(1);
 
         Assert.Equal([2, 2], _world.Hosts.Select(WaitingCount));
@@ -718,14 +718,14 @@ public sealed class UnhandledEventsTests
     private static MemoryDirectory Folder() =>
         new() { Limits = new StoreOptions { Node = default, AgeMax = TimeSpan.FromSeconds(Age) } };
 
-    private int WaitingCount(SerfHost host) => host.Serf.Jobs.Summarize(_name, _world.Now)?.WaitingCount ?? 0;
+    private int WaitingCount(SerfHost host) => host.Serf.Jobs.Queues.Summarize(_name, _world.Now)?.WaitingCount ?? 0;
 
-    private static int JobCount(SerfHost host) => host.Serf.JobTables.Open;
+    private static int JobCount(SerfHost host) => host.Serf.Jobs.WorkQueue.Tables.Open;
 
     private void Stop(SerfHost host)
     {
         bool hasFinished = false;
-        host.Serf.FinishJobs(TimeSpan.FromSeconds(20), _ => hasFinished = true, _world.Now);
+        host.Serf.FinishWork(TimeSpan.FromSeconds(20), _ => hasFinished = true, _world.Now);
         _world.Run(2);
         Assert.True(hasFinished);
         _world.Kill(host);
@@ -739,7 +739,7 @@ public sealed class UnhandledEventsTests
         return back;
     }
 
-    private List<JobInfo> Listed() => _host.Serf.Jobs.List(_name, phase: null, int.MaxValue);
+    private List<JobInfo> Listed() => _host.Serf.Jobs.Queues.List(_name, phase: null, int.MaxValue);
 
     private (SerfHost, MemoryDirectory) AddMember(double seconds = 6)
     {
@@ -754,7 +754,7 @@ public sealed class UnhandledEventsTests
         "n1",
         ClusterWorld.Plain with { ExpectsPeers = true },
         store: Folder(),
-        prepare: node => node.ConfigureJobs(
+        prepare: node => node.Jobs.WorkQueue.Configure(
             [.. handlers.Split(' ').SelectMany(static one => HandlerRule.Parse(one))], 1, _world.Now));
 
     private void Send(string payload)
@@ -775,7 +775,7 @@ public sealed class UnhandledEventsTests
 
     private void Create(SerfHost host)
     {
-        Assert.Null(host.Serf.Jobs.Create(_name, _world.Now));
+        Assert.Null(host.Serf.Jobs.Queues.Create(_name, _world.Now));
         _world.Run(1);
     }
 

@@ -56,8 +56,8 @@ internal sealed class AgentStore : IKeptHost, IStoreRunner, IStoredResults
         Events.FirstNeeded = () => _agent.Handlers.FirstNeeded;
         _agent.Host.Serf.KeepMembers(machine.StateFiles, Machine.MembersFile, WriteState, _agent.Now, machine.Place);
         _agent.Link.OpenRecords(new RecordDisk(machine), $"boot {machine.Slot}.{machine.Boot}", _agent.Host);
-        _agent.Host.Serf.Kept.Cluster = SimCluster.Id;
-        _agent.Host.Serf.Kept.Open(machine.StateFiles, WriteState, this, _agent.Now);
+        _agent.Host.Serf.Deploys.Kept.Cluster = SimCluster.Id;
+        _agent.Host.Serf.Deploys.Kept.Open(machine.StateFiles, WriteState, this, _agent.Now);
         machine.RecordedCommands.FindAll(static run => !run.Invocation.IsCheck).ForEach(
             run => Add(run.Event.Id, RunResults.OfInterruptedCommand(run.Handler, _agent.WallTime)));
         machine.RecordedCommands.Clear();

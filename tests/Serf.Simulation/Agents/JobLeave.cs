@@ -27,10 +27,10 @@ internal sealed class JobLeave(SimRun caller, Action onReturned)
         {
             foreach (JobLease lease in ((HandlerQueue)caller.Script).MarkLeaving(hasRead: true))
             {
-                Agent.Post(now => Agent.Host.Serf.MarkLeavingJob(lease, now));
+                Agent.Post(now => Agent.Host.Serf.Jobs.MarkLeaving(lease, now));
             }
         });
-        Agent.Enter(node => node.FinishJobs(_limit, _ => Cluster.After(0, Leave), Agent.Now));
+        Agent.Enter(node => node.FinishWork(_limit, _ => Cluster.After(0, Leave), Agent.Now));
     }
 
     private void Leave()
@@ -67,7 +67,7 @@ internal sealed class JobLeave(SimRun caller, Action onReturned)
         // Behind the results that the handlers' thread has posted.
         Agent.Post(now =>
         {
-            LastMessage? results = Agent.Host.Serf.EndLeavingJobs(now);
+            LastMessage? results = Agent.Host.Serf.Jobs.EndLeaving(now);
             Cluster.After(0, () => Exit(results));
         });
     }

@@ -181,7 +181,7 @@ internal sealed class SimAgent : IHandlerLinkHost
         Handlers.Do(static scheduler => scheduler.LeavesStored = true);
         Enter(node => Link.NoteRunningHandlers(
             Now + limit,
-            now => node.FinishJobs(limit, _ => Cluster.After(0, () => Host.Enter(JobsFinished)), now, retires)));
+            now => node.FinishWork(limit, _ => Cluster.After(0, () => Host.Enter(JobsFinished)), now, retires)));
 
         void JobsFinished()
         {
@@ -341,7 +341,7 @@ internal sealed class SimAgent : IHandlerLinkHost
             {
                 bool runs = Handlers.Processes.Running.Exists(static run => run.IsCommand && !run.Invocation.IsCheck);
                 Host.Require(runs && !isCut ? "it does not wait for a command" : null);
-                Host.Serf.FinishJobs(TimeSpan.FromSeconds(3), _ => Cluster.After(0, () => Host.Enter(finished)), now);
+                Host.Serf.FinishWork(TimeSpan.FromSeconds(3), _ => Cluster.After(0, () => Host.Enter(finished)), now);
             },
             Now);
     }
@@ -351,8 +351,8 @@ internal sealed class SimAgent : IHandlerLinkHost
         List<HandlerRule> rules = [.. Machine.Handlers.SelectMany(text => HandlerRule.Parse(text, Machine.HasPersistentHandlers))];
         Note($"has the handlers {string.Join(", ", Machine.Handlers)}");
         Gate.Signers = SimSigner.SignersOf(Machine);
-        Host.Serf.SetJobTimeouts(rules, usual: TimeSpan.Zero, Now);
-        Host.Serf.ConfigureJobs(rules, Machine.ProcessCountMax, Now);
+        Host.Serf.Jobs.WorkQueue.SetTimeouts(rules, usual: TimeSpan.Zero, Now);
+        Host.Serf.Jobs.WorkQueue.Configure(rules, Machine.ProcessCountMax, Now);
         Handlers.Configure(rules);
     }
 

@@ -10,7 +10,7 @@ internal sealed class WatchedWorkQueue(SimAgent agent) : IWorkQueue
 {
     private readonly Dictionary<IJobHandler, Watch> _watches = [];
 
-    private IWorkQueue Queue => agent.Host.Serf.WorkQueue;
+    private IWorkQueue Queue => agent.Host.Serf.Jobs.WorkQueue;
 
     public void OnHandlerResumed(List<EventFilter> filters, ulong first, Instant now) =>
         Queue.OnHandlerResumed(filters, first, now);

@@ -141,7 +141,7 @@ internal sealed class FileWorkload : Workload
             return $"{agent} has not finished {owed}";
         }
 
-        if (agent.Host.Serf.Jobs.List(ByteString.FromText(FileSend.Job), JobPhase.Waiting, 1).Count > 0)
+        if (agent.Host.Serf.Jobs.Queues.List(ByteString.FromText(FileSend.Job), JobPhase.Waiting, 1).Count > 0)
         {
             return $"{agent} has a waiting job";
         }

@@ -134,8 +134,8 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
 
             // A node reports no end for a job whose tombstone it has fetched, or that fails again after a retry.
             if (turn.IsDone && hasPeer && !job.Ends.Exists(end => end.News.Agent.Slot != agent.Slot)
-                && !others.Exists(other => job.Ids.Any(id => other.Host.Serf.Jobs.FindEnd(id) is not null
-                    || (turn.HasFailed && other.Host.Serf.Jobs.Find(id)?.State.Phase == JobPhase.Failed))))
+                && !others.Exists(other => job.Ids.Any(id => other.Host.Serf.Jobs.Queues.FindEnd(id) is not null
+                    || (turn.HasFailed && other.Host.Serf.Jobs.Queues.Find(id)?.State.Phase == JobPhase.Failed))))
             {
                 return $"it ends, and no other node knows that {job} is done";
             }
@@ -149,7 +149,7 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
     public string? Unrun(bool counts)
     {
         List<HashSet<SimJob>> lists = [.. record.Agents.Select(agent =>
-            agent.Host.Serf.Jobs.List(ByteString.FromText(SimJob.Name), JobPhase.Failed, int.MaxValue).Select(info => record.Find(info.Event)).ToHashSet())];
+            agent.Host.Serf.Jobs.Queues.List(ByteString.FromText(SimJob.Name), JobPhase.Failed, int.MaxValue).Select(info => record.Find(info.Event)).ToHashSet())];
         HashSet<JobLife> excusedSenders = [];
         foreach (SimJob job in record.Jobs)
         {
@@ -197,7 +197,7 @@ internal sealed class JobChecker(SimWorld world, JobRecorder record, bool isGent
     // By docs/jobs.md#run-a-job-later, a stored job keeps the time that a lone fast clock has given it.
     // It must still be there.
     private bool AwaitsLateTime(SimJob job) => job.IsPostponed
-        && record.Agents.Any(agent => job.Ids.Any(id => agent.Host.Serf.Jobs.Find(id) is { IsDelayed: true }));
+        && record.Agents.Any(agent => job.Ids.Any(id => agent.Host.Serf.Jobs.Queues.Find(id) is { IsDelayed: true }));
 
     private bool MustKnowEnd(JobLife agent, SimJob job) => job.Ends.Exists(end =>
         end.News.Agent == agent ? end.News.At + _claimTime <= world.Now : record.Disks.MustHave(agent.Slot, end.News));

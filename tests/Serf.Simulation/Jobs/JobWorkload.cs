@@ -107,7 +107,7 @@ internal sealed class JobWorkload : Workload
 
     /// <returns>Null, or a delayed job that a node has. Its client may not have got an answer.</returns>
     public string? FindDelayed() => Cluster.Agents
-        .SelectMany(agent => agent.Host.Serf.Jobs.ListDelayed(_name, countMax: 1)
+        .SelectMany(agent => agent.Host.Serf.Jobs.Queues.ListDelayed(_name, countMax: 1)
             .Select(info => Record.Find(info.Event))
             .Where(static job => !job.IsPostponed)
             .Select(job => $"{agent} still delays {job}"))
@@ -116,9 +116,9 @@ internal sealed class JobWorkload : Workload
     /// <summary>The agent's unfinished work, without the jobs that are due only after the end of the world.</summary>
     public WorkQueueSizes TablesOf(SimAgent agent)
     {
-        WorkQueueSizes tables = agent.Host.Serf.JobTables;
+        WorkQueueSizes tables = agent.Host.Serf.Jobs.WorkQueue.Tables;
         int postponedCount = Record.Jobs.Where(static job => job.IsPostponed).SelectMany(static job => job.Ids)
-            .Count(id => agent.Host.Serf.Jobs.Find(id) is { Phase: JobPhase.Waiting });
+            .Count(id => agent.Host.Serf.Jobs.Queues.Find(id) is { Phase: JobPhase.Waiting });
         return tables with { Open = tables.Open - postponedCount };
     }
 

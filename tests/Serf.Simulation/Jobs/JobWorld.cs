@@ -237,12 +237,12 @@ internal sealed class JobWorld
 
     public void RetryOne(SimAgent? agent)
     {
-        if (agent is not null && agent.Host.Serf.Jobs.List(default, JobPhase.Failed, 1) is [{ } job])
+        if (agent is not null && agent.Host.Serf.Jobs.Queues.List(default, JobPhase.Failed, 1) is [{ } job])
         {
             See(JobCoveragePoint.RetryRequested);
             agent.Note($"retries {Record.Find(job.Event)}");
             Record.NoteRetry(job.Id);
-            agent.Host.Enter(() => agent.Host.Require(agent.Host.Serf.Jobs.Retry(job.Id, new RetryRequest(_random.Seed() | 1), _world.Now)));
+            agent.Host.Enter(() => agent.Host.Require(agent.Host.Serf.Jobs.Queues.Retry(job.Id, new RetryRequest(_random.Seed() | 1), _world.Now)));
         }
     }
 
@@ -309,11 +309,11 @@ internal sealed class JobWorld
             return;
         }
 
-        foreach (JobInfo waiting in agent.Host.Serf.Jobs.List(ByteString.FromText(SimJob.Name), JobPhase.Waiting, int.MaxValue))
+        foreach (JobInfo waiting in agent.Host.Serf.Jobs.Queues.List(ByteString.FromText(SimJob.Name), JobPhase.Waiting, int.MaxValue))
         {
             if (_jobs.Payloads.MayBeStranded(Record.Find(waiting.Event)))
             {
-                agent.Enter(node => node.Jobs.Cancel(waiting.Id, _world.Now));
+                agent.Enter(node => node.Jobs.Queues.Cancel(waiting.Id, _world.Now));
             }
         }
     }
@@ -341,7 +341,7 @@ internal sealed class JobWorld
     {
         foreach (SimAgent agent in Agents)
         {
-            WorkQueueSizes tables = agent.Host.Serf.JobTables;
+            WorkQueueSizes tables = agent.Host.Serf.Jobs.WorkQueue.Tables;
 
             // A node has up to four slots.
             bool isLarge = tables.Held > 4 * LeaseRequest.JobsPerMessageMax || tables.Rounds > 4 * (_machines.Length + 1) || tables.Leases > LeaseGrantor.LeaseCountMax;

@@ -35,11 +35,11 @@ internal sealed class MovedReminders(SimCluster cluster, JobWorkload jobs, Keyed
     {
         foreach (SimAgent agent in cluster.Agents.Where(static one => one is { IsEnding: false, Host.IsPaused: false }))
         {
-            foreach (JobInfo info in agent.Host.Serf.Jobs.ListDelayed(_queue, int.MaxValue))
+            foreach (JobInfo info in agent.Host.Serf.Jobs.Queues.ListDelayed(_queue, int.MaxValue))
             {
                 if (jobs.Record.Find(info.Event) is { IsWithdrawn: true } job && (takesAll || !_cancelled.Contains(job)))
                 {
-                    agent.Enter(node => node.Jobs.Cancel(info.Id, cluster.World.Now));
+                    agent.Enter(node => node.Jobs.Queues.Cancel(info.Id, cluster.World.Now));
                 }
             }
         }
@@ -80,13 +80,13 @@ internal sealed class MovedReminders(SimCluster cluster, JobWorkload jobs, Keyed
 
         // After an answer that it has missed, the job has ended already.
         agent.Note($"cancels {client.First}");
-        if (node.Jobs.Cancel(id, agent.Now) is not null && node.Jobs.FindEnd(id) is null)
+        if (node.Jobs.Queues.Cancel(id, agent.Now) is not null && node.Jobs.Queues.FindEnd(id) is null)
         {
             client.Asked = null;
             return;
         }
 
-        node.Jobs.Confirm(OnCancelled, agent.Now);
+        node.Jobs.Queues.Confirm(OnCancelled, agent.Now);
 
         void OnSent(EventReceipt receipt, EventRejection? rejection)
         {

@@ -26,7 +26,7 @@ internal sealed class OpenNameRounds(SimCluster cluster, SignedJobs jobs)
         foreach (SimAgent agent in cluster.Agents)
         {
             agent.Machine.Handlers.Add("user:purge=purge");
-            agent.Enter(node => node.Jobs.SetDraining(false, agent.Now));
+            agent.Enter(node => node.Jobs.Queues.SetDraining(false, agent.Now));
         }
 
         for (int round = 0; round < RoundCount; round++)
@@ -68,7 +68,7 @@ internal sealed class OpenNameRounds(SimCluster cluster, SignedJobs jobs)
     }
 
     // Its sender has marked it, which has changed its ID.
-    private static bool HasFailed(Machine sender, UserEvent job) => sender.Agent!.Host.Serf.Jobs
+    private static bool HasFailed(Machine sender, UserEvent job) => sender.Agent!.Host.Serf.Jobs.Queues
         .List(job.Name, JobPhase.Failed, int.MaxValue).Exists(one => one.Id.Time == job.LamportTime);
 
     private void SendEvent()

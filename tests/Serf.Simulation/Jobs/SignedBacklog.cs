@@ -71,7 +71,7 @@ internal sealed class SignedBacklog : AgentObserver
             _worker.Agent!.Kill(isPowerLost: false);
         }
 
-        _sender.Agent!.Enter(node => Require(node.Jobs.Create(SignedJobs.Queue, _sender.Agent.Now)));
+        _sender.Agent!.Enter(node => Require(node.Jobs.Queues.Create(SignedJobs.Queue, _sender.Agent.Now)));
         _cluster.Run(20);
         List<UserEvent> jobs = SendUntilRefused();
         if (missesJobs)

@@ -104,7 +104,7 @@ internal sealed class SignedJobWorld
         {
             foreach (SimAgent agent in _cluster.Agents)
             {
-                agent.Enter(node => node.Jobs.SetDraining(agent.Machine != worker, agent.Now));
+                agent.Enter(node => node.Jobs.Queues.SetDraining(agent.Machine != worker, agent.Now));
             }
 
             _cluster.Run(5);

@@ -85,7 +85,7 @@ internal sealed class SignedJobs(SimCluster cluster) : AgentObserver
         long signedAt = agent.WallTime - (long)signedAgo.TotalMilliseconds;
         Signature signature = SimSigner.Sign(SignatureGate.RetryOf(job.Id), signedAt, Signature.RequestLimit, SimSigner.Key);
         string? refusal = "the agent does not answer";
-        agent.Enter(node => refusal = node.Jobs.Retry(job.Id, new((ulong)++_count, signature), agent.Now));
+        agent.Enter(node => refusal = node.Jobs.Queues.Retry(job.Id, new((ulong)++_count, signature), agent.Now));
         cluster.Run(5);
         return refusal;
     }
@@ -99,7 +99,7 @@ internal sealed class SignedJobs(SimCluster cluster) : AgentObserver
         .Count(run => run.HasSucceeded && run.Event.Name == job.Name
             && run.Event.Payload.AsSpan().SequenceEqual(job.Payload));
 
-    public static JobInfo? Find(Machine machine, UserEvent job) => machine.Agent!.Host.Serf.Jobs.Find(job.Id);
+    public static JobInfo? Find(Machine machine, UserEvent job) => machine.Agent!.Host.Serf.Jobs.Queues.Find(job.Id);
 
     private static UserEvent ForgeryOf(UserEvent job) => new(0, job.WireName, [.. job.Payload!, 0], coalesce: false);
 

@@ -54,7 +54,7 @@ internal sealed class WaitingWorkload(SimCluster cluster) : Workload(cluster)
         }
 
         return Cluster.Agents
-            .Where(static agent => agent.Host.Serf.Jobs.CountOpen(_name) > 0)
+            .Where(static agent => agent.Host.Serf.Jobs.Queues.CountOpen(_name) > 0)
             .Select(static agent => $"{agent} counts waiting events that do not run")
             .FirstOrDefault();
     }
@@ -102,7 +102,7 @@ internal sealed class WaitingWorkload(SimCluster cluster) : Workload(cluster)
             .Select(agent => $"{agent} has {CountOn(agent)} of the {storedCount} waiting events in live stores")
             .FirstOrDefault();
 
-        static int CountOn(SimAgent agent) => agent.Host.Serf.Jobs.CountOpen(_name);
+        static int CountOn(SimAgent agent) => agent.Host.Serf.Jobs.Queues.CountOpen(_name);
     }
 
     private void AwaitRuns()

@@ -36,12 +36,12 @@ internal sealed class AlarmChecker(SimCluster cluster, List<KeptWorkload> names)
     }
 
     private static List<TurnClaim> ClaimsOf(SimAgent agent) =>
-        agent.Host.Serf.AnswerTurns(agent.Now).Claims.ConvertAll(claim => claim with { Node = $"{agent.Host.Name}" });
+        agent.Host.Serf.Deploys.AnswerTurns(agent.Now).Claims.ConvertAll(claim => claim with { Node = $"{agent.Host.Name}" });
 
     // All machines with the real record are gone, so this node cannot tell a forged one from that of a missing signer.
     private static bool KnowsOnlyRefusedRecord(SimAgent agent, string name) =>
         agent.KeptTags["kept-refused"u8].ToString().Split(',').Contains(name)
-        && agent.Host.Serf.Kept.Table.Find(ByteString.FromText(name)) is null;
+        && agent.Host.Serf.Deploys.Kept.Table.Find(ByteString.FromText(name)) is null;
 
     /// <returns>Whether all agents have answered.</returns>
     private bool TakeSummaries()
@@ -82,7 +82,7 @@ internal sealed class AlarmChecker(SimCluster cluster, List<KeptWorkload> names)
 
     // Simulated agents do not gossip the tags of kept names, so their own survey would see none.
     private List<Alarm> AlarmsOn(SimAgent agent) =>
-        new AlarmRules(agent.Members(), _summaries, KeptSubject.StatusesOn(agent), agent.Host.Serf.MayHandle, agent.WallTime)
+        new AlarmRules(agent.Members(), _summaries, KeptSubject.StatusesOn(agent), agent.Host.Serf.Deploys.MayHandle, agent.WallTime)
         {
             Turns = new([.. cluster.Agents.SelectMany(ClaimsOf)], []),
         }.Apply();

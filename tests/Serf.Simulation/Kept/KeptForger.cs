@@ -74,9 +74,9 @@ internal sealed class KeptForger(SimCluster cluster, KeptSubject subject)
     {
         cluster.See($"kept: {sight}");
         agent.Note($"sends {release}: {sight}");
-        (Signers signers, ByteString id) = (agent.Gate.Signers, node.Kept.Cluster);
-        (agent.Gate.Signers, node.Kept.Cluster) = (Signers.None, default);
+        (Signers signers, ByteString id) = (agent.Gate.Signers, node.Deploys.Kept.Cluster);
+        (agent.Gate.Signers, node.Deploys.Kept.Cluster) = (Signers.None, default);
         node.SendUserEvent(wireName.Span, release.Payload, coalesce: false, lifetime: 0, static (_, _) => { }, agent.Now);
-        (agent.Gate.Signers, node.Kept.Cluster) = (signers, id);
+        (agent.Gate.Signers, node.Deploys.Kept.Cluster) = (signers, id);
     });
 }

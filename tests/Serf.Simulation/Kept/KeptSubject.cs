@@ -31,13 +31,13 @@ internal sealed class KeptSubject(string name, bool isDeploy)
     public List<(Machine Machine, ulong Serial)> Confirmations { get; } = [];
 
     /// <summary>What <c>serf kept</c> gets from an agent.</summary>
-    public static List<KeptStatus> StatusesOn(SimAgent agent) => agent.Host.Serf.KeptStatusesOf(agent.Members());
+    public static List<KeptStatus> StatusesOn(SimAgent agent) => agent.Host.Serf.Deploys.KeptStatusesOf(agent.Members());
 
     public static bool HasTable(Machine machine) => !TableFileOf(machine).IsMissing;
 
     /// <returns>The serial of the last deletion by a user that has reached the agent; 0 for none.</returns>
     public ulong DeletionOn(SimAgent agent) =>
-        Deletions.Find(serial => serial == agent.Host.Serf.Kept.Table.Find(Name)?.Deletion?.Keep!.Serial);
+        Deletions.Find(serial => serial == agent.Host.Serf.Deploys.Kept.Table.Find(Name)?.Deletion?.Keep!.Serial);
 
     /// <summary>A step for the table in wire format. Its signature has expired before a new node sees it.</summary>
     /// <param name="node">The only node that is to run a record; empty for the record itself.</param>

@@ -263,7 +263,7 @@ internal sealed class LinkWorld : AgentObserver, IResultSink
     private bool HasAllEvents() => _receivedCount == _count;
 
     private bool HasBacklog() =>
-        Distant.Runs.Count + Distant.Agent!.Host.Serf.Jobs.List(_job, JobPhase.Waiting, _count).Count
+        Distant.Runs.Count + Distant.Agent!.Host.Serf.Jobs.Queues.List(_job, JobPhase.Waiting, _count).Count
         + LeaseRequest.JobsPerMessageMax >= _count;
 
     private void StopDistant()

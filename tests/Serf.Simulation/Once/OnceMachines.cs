@@ -133,13 +133,13 @@ internal static class OnceMachines
         {
             List<string?> errors = [];
             machine.Agent?.Enter(
-                node => node.BeginVoterReset((error, _) => errors.Add(error), machine.Cluster.World.Now));
+                node => node.Once.BeginReset((error, _) => errors.Add(error), machine.Cluster.World.Now));
             return errors;
         }
 
         public void Report(string key, OnceResult won, OnceRunState news) => machine.Agent?.Enter(
             node =>
-                node.ReportOnceRun(OrderOf(key), won.Ticket!.Value, news, "", () => true, machine.Cluster.World.Now));
+                node.Once.Report(OrderOf(key), won.Ticket!.Value, news, "", () => true, machine.Cluster.World.Now));
 
         /// <returns>A list that gets the result, unless the process ends or refuses the call.</returns>
         public List<OnceResult> Call(string key, int of = 0, Action<OnceResult>? ended = null, Func<bool>? waits = null)
@@ -150,7 +150,7 @@ internal static class OnceMachines
                 results.Add(result);
                 ended?.Invoke(result);
             });
-            machine.Agent?.Enter(node => node.BeginOnce(OrderOf(key, of), client, machine.Cluster.World.Now));
+            machine.Agent?.Enter(node => node.Once.Begin(OrderOf(key, of), client, machine.Cluster.World.Now));
             return results;
         }
     }

@@ -170,7 +170,7 @@ internal sealed class OnceWorkload : Workload
     {
         List<OnceResult> results = [];
         OnceParameters order = new(ByteString.FromText(key), 0, TimeSpan.FromDays(7), _timeout) { ReportsRun = true };
-        agent.Enter(node => node.BeginOnce(order, new OnceClient(static () => true, End), agent.Now));
+        agent.Enter(node => node.Once.Begin(order, new OnceClient(static () => true, End), agent.Now));
         return results;
 
         void End(OnceResult result)

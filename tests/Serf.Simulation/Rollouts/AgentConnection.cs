@@ -26,7 +26,7 @@ internal sealed class AgentConnection(SimAgent agent, Action onLost)
         if (!_isClosed)
         {
             _isClosed = true;
-            agent.Enter(node => node.Claims.Release(this));
+            agent.Enter(node => node.Deploys.Claims.Release(this));
         }
     }
 
@@ -114,7 +114,7 @@ internal sealed class AgentConnection(SimAgent agent, Action onLost)
             }
         });
 
-    private void Hold(SerfNode node) => Scenarios.Require(node.Claims.Hold(this, _claim!.ToBytes(), key: default, agent.Now));
+    private void Hold(SerfNode node) => Scenarios.Require(node.Deploys.Claims.Hold(this, _claim!.ToBytes(), key: default, agent.Now));
 
     private void Renew()
     {

@@ -96,7 +96,7 @@ internal sealed class RolloutPart(SentRollout rollout, ulong number, Machine ent
         foreach (Machine machine in entry.Cluster.Machines.Where(one => rollout.Options.Keeps && !HasSentTo(one)))
         {
             if (rollout.Options.IsCommand && machine.Agent is { } agent
-                && agent.Host.Serf.Kept.Table.Entries.Exists(one => IsUntried(agent, one.Record)))
+                && agent.Host.Serf.Deploys.Kept.Table.Entries.Exists(one => IsUntried(agent, one.Record)))
             {
                 Unprepared.Add(machine);
             }

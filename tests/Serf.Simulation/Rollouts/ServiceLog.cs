@@ -34,7 +34,7 @@ internal sealed class ServiceLog : AgentObserver
 
     public override void OnKeptTags(SimAgent agent)
     {
-        foreach (ByteString name in agent.Host.Serf.Kept.Table.Entries.Select(static entry => entry.Name))
+        foreach (ByteString name in agent.Host.Serf.Deploys.Kept.Table.Entries.Select(static entry => entry.Name))
         {
             if (LastRunOf(agent.Machine, name) is not { IsAlive: false } last)
             {
@@ -50,7 +50,7 @@ internal sealed class ServiceLog : AgentObserver
                     EndOutage(agent.Machine, name);
                 }
             }
-            else if (agent.Host.Serf.Kept.Table.Find(name)?.Deletion?.Keep!.Serial > (last.Event.Keep?.Serial ?? 0))
+            else if (agent.Host.Serf.Deploys.Kept.Table.Find(name)?.Deletion?.Keep!.Serial > (last.Event.Keep?.Serial ?? 0))
             {
                 _serving.Remove((agent.Machine, name));
                 EndOutage(agent.Machine, name);

@@ -84,7 +84,7 @@ internal sealed class ProvisionalEvents(
         DueAt = Instant.Never;
         if (_found is { } found)
         {
-            found.RemoveAll(original => Node.Observer.IsQueue(original.Name));
+            found.RemoveAll(original => Node.Queues.IsQueue(original.Name));
             if (found.Count > 0)
             {
                 Node.Log.Write(LogLevel.Info, $"serf: Found an older cluster. Sending it {found.Count} user events");

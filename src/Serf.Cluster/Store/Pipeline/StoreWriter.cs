@@ -368,7 +368,7 @@ internal sealed class StoreWriter : NodePart
         double seconds = Math.Min((at - _tidied.At).TotalSeconds, _tidyInterval.TotalSeconds);
         bool isBusy = _keptCount - _tidied.Count > BusyCountPerSecond * seconds;
         _tidied = (at, _keptCount);
-        bool mayCompact = Node.Observer.HasFinishedJobs;
+        bool mayCompact = Node.Queues.HasFinishedJobs;
         Run((store, wallTime) =>
         {
             string? error = store.Sync();
@@ -405,7 +405,7 @@ internal sealed class StoreWriter : NodePart
     // Only this thread knows which jobs have finished.
     private void Compact(List<OldFile> files, Instant now)
     {
-        FinishedJobs finished = Node.Observer.FindFinishedJobs(files);
+        FinishedJobs finished = Node.Queues.FindFinishedJobs(files);
         Run(store => store.Compact(finished, now));
     }
 

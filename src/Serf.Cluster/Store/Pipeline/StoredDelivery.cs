@@ -139,7 +139,7 @@ internal sealed class StoredDelivery
     {
         if (userEvent.Origin.Class == EventClass.Unknown)
         {
-            userEvent.Origin = userEvent.Origin with { Class = _node.Observer.ClassOf(userEvent) };
+            userEvent.Origin = userEvent.Origin with { Class = _node.Queues.ClassOf(userEvent) };
         }
 
         if (CatchUp.IsReplaying)
@@ -282,7 +282,7 @@ internal sealed class StoredDelivery
             IsOwn = true,
             IsAwaited = isAwaited,
         };
-        sent.Origin = sent.Origin with { Class = _node.Observer.ClassOf(sent) };
+        sent.Origin = sent.Origin with { Class = _node.Queues.ClassOf(sent) };
         _lastSent = sent;
 
         // A copy is not sent again after a collision, because no node would recognise it then.

@@ -34,7 +34,7 @@ internal sealed class EventServer(
         ulong hiddenFrom = unsent.HiddenFrom;
         NodeAddress address = member.Address;
         CompactedJobs compacted = new();
-        compacted.Queues.UnionWith(node.Observer.QueueHashes());
+        compacted.Queues.UnionWith(node.Queues.QueueHashes());
         writer.Run((store, _) =>
         {
             using ByteBuffer records = new();

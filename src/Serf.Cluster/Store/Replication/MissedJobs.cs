@@ -22,7 +22,7 @@ internal sealed class MissedJobs(NodeContext node, ulong storedUntil)
     /// <summary>Takes what a member's answer leaves out.</summary>
     public void Record(CompactedJobs jobs, RangeRequest request)
     {
-        if (jobs.Blocks.Count == 0 || !node.Observer.HasEventHandlerForAny(jobs.Queues))
+        if (jobs.Blocks.Count == 0 || !node.Queues.HasEventHandlerForAny(jobs.Queues))
         {
             return;
         }

@@ -40,9 +40,9 @@ internal sealed class HandlerLink : ILocalHandlers, IRecordHost
         _stored = stored;
         _endSkipping = EndSkipping;
         Results = new HandlerResultStore(node, host, this, stored, gate) { FirstPosition = firstPosition };
-        node.Kept.Requests.Tell = (names, isCurrent) => thread.Do(scheduler => scheduler.Kept.Update(
+        node.Deploys.Kept.Requests.Tell = (names, isCurrent) => thread.Do(scheduler => scheduler.Kept.Update(
             names, isCurrent,
-            (states, end) => host.Post(now => node.Kept.Requests.Report(states, end, now), canWait: false)));
+            (states, end) => host.Post(now => node.Deploys.Kept.Requests.Report(states, end, now), canWait: false)));
     }
 
     public HandlerResultStore Results { get; }
@@ -139,7 +139,7 @@ internal sealed class HandlerLink : ILocalHandlers, IRecordHost
     /// handlers before it leaves.
     /// </summary>
     /// <param name="limit">The end of the wait for those reports.</param>
-    /// <param name="onNoted">Runs when <see cref="SerfNode.Commands"/> knows of the handlers.</param>
+    /// <param name="onNoted">Runs when <see cref="ClusterNode.Commands"/> knows of the handlers.</param>
     public void NoteRunningHandlers(Instant limit, Action<Instant> onNoted)
     {
         if (_node.Options.Lifetime != NodeLifetime.Ephemeral)

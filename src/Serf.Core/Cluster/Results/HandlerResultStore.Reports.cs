@@ -146,17 +146,17 @@ internal sealed partial class HandlerResultStore
     // A record has succeeded on a node when it is on its disk.
     private EventReport DescribeRecord(UserEvent record)
     {
-        if (!node.Kept.IsOpen)
+        if (!node.Deploys.Kept.IsOpen)
         {
             return new(RunState.NoHandler, []);
         }
 
-        if (node.Kept.RefusalOf(record) is { } reason)
+        if (node.Deploys.Kept.RefusalOf(record) is { } reason)
         {
             return EventReport.FailureOfCommand(reason);
         }
 
-        return new(node.Kept.IsSaved(record.Id) ? RunState.Ended : RunState.Waiting, []);
+        return new(node.Deploys.Kept.IsSaved(record.Id) ? RunState.Ended : RunState.Waiting, []);
     }
 
     // A command has one result.

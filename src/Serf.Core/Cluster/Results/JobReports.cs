@@ -9,7 +9,7 @@ namespace Serf.Cluster.Results;
 /// <summary>What a node reports about an event that is a job. Node thread only.</summary>
 internal sealed class JobReports(SerfNode node, IHostClock clock)
 {
-    private IJobQueues Jobs => node.Jobs;
+    private IJobQueues Jobs => node.Jobs.Queues;
 
     /// <summary>What every member knows of the last run of a job. It lacks the command and the output.</summary>
     /// <returns>Null unless the job has failed on this worker.</returns>
@@ -28,13 +28,14 @@ internal sealed class JobReports(SerfNode node, IHostClock clock)
     public JobInfo? Find(EventId id) => Jobs.Find(id) is { } job && Jobs.IsQueue(job.Event.Name) ? job : null;
 
     /// <inheritdoc cref="WorkQueueCoordinator.FindHeld"/>
-    public UserEvent? FindHeld(EventId id) => node.FindHeldJob(id);
+    public UserEvent? FindHeld(EventId id) => node.Jobs.WorkQueue.FindHeld(id);
 
     /// <inheritdoc cref="IJobQueues.MayBeOpen"/>
     public bool MayBeOpen(EventId id) => Jobs.MayBeOpen(id);
 
     /// <summary>The job waits, and no live node has a handler that could say so.</summary>
-    public bool LacksWorker(UserEvent job) => !node.HasWorker(job.Name) && Find(job.Id) is { Phase: JobPhase.Waiting };
+    public bool LacksWorker(UserEvent job) =>
+        !node.Jobs.WorkQueue.Tracker.HasWorker(job.Name) && Find(job.Id) is { Phase: JobPhase.Waiting };
 
     /// <summary>Retries the event if it is a failed job. Every node that is asked does that.</summary>
     /// <returns>Null, or the reason for a refusal.</returns>

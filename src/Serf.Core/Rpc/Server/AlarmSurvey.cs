@@ -61,7 +61,7 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock, Func<string?>
 
         // Without a kept name, nobody waits for a turn.
         _openRoundCount = 2;
-        _keptBefore = node.KeptStatuses(clock.Now);
+        _keptBefore = node.Deploys.KeptStatuses(clock.Now);
         _hasAskedTurns = _keptBefore.Count > 0 && node.AskTurns(_turns, _ => Ended(), clock.Now) is null;
         if (!_hasAskedTurns)
         {
@@ -92,7 +92,7 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock, Func<string?>
         }
 
         // A first rollout has begun before this node has joined. The remedy needs its attempt in this node's table.
-        node.Kept.Exchange.FetchFrom(ByteString.FromText(member), clock.Now);
+        node.Deploys.Kept.Exchange.FetchFrom(ByteString.FromText(member), clock.Now);
 
         // Its client may still run.
         if (!_hasAskedTurns)
@@ -111,10 +111,10 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock, Func<string?>
     {
         List<MemberInfo> members = node.MembersOfCluster(clock.Now);
         List<string> unanswered = TakeReports(members);
-        List<KeptStatus> kept = node.KeptStatuses(clock.Now);
+        List<KeptStatus> kept = node.Deploys.KeptStatuses(clock.Now);
         List<string> agents = members.FindAll(IsLiveAgent).ConvertAll(static member => member.Name.ToString());
         TurnReport turns = _hasAskedTurns ? TurnReport.Of(_turns, agents, _keptBefore, kept) : TurnReport.Empty;
-        AlarmRules rules = new(members, _summaries, kept, node.MayHandle, clock.WallTime)
+        AlarmRules rules = new(members, _summaries, kept, node.Deploys.MayHandle, clock.WallTime)
         {
             Turns = turns,
             StartedAt = node.LocalMember.Since,
@@ -134,7 +134,7 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock, Func<string?>
     // These need no survey, and in a large cluster they would be as late as the shared one.
     private AlarmReport Completed(AlarmReport report) => report with
     {
-        Alarms = [.. OfMembers(), .. report.Alarms, .. QueueAlarms.Of(node.QueueConditions(clock.Now))],
+        Alarms = [.. OfMembers(), .. report.Alarms, .. QueueAlarms.Of(node.Jobs.WorkQueue.Conditions.List(clock.Now))],
         CoversMembers = true,
     };
 
@@ -155,7 +155,7 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock, Func<string?>
 
     // Most clusters never use serf once, and lose nothing while it could not run.
     private string? MissingVoters() => _summaries.Values.Any(static summary => summary.UsesOnce)
-        ? node.OnceStats().FirstOrDefault(static one => one.Key == "missing_voters").Value
+        ? node.Once.Stats().FirstOrDefault(static one => one.Key == "missing_voters").Value
         : null;
 
     private static MissingMember AsMissing(MemberInfo member) =>
@@ -169,7 +169,7 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock, Func<string?>
         NodeSummary? summary = NodeSummary.In(report.Results);
 
         // A node without an event store has no table, and would take each rollout for the first of its name.
-        if (summary is not null && !node.Kept.IsOpen)
+        if (summary is not null && !node.Deploys.Kept.IsOpen)
         {
             return summary with { Begun = [] };
         }

@@ -68,7 +68,7 @@ internal interface IClientAgent
     /// <inheritdoc cref="KeptEvents.Cluster"/>
     ByteString ClusterId => default;
 
-    /// <inheritdoc cref="SerfNode.CheckKept"/>
+    /// <inheritdoc cref="DeploysExtension.CheckKept"/>
     List<KeptStatus> Kept() => [];
 
     /// <summary>Whether the node knows this kept name as that of a deploy.</summary>
@@ -94,10 +94,10 @@ internal interface IClientAgent
     /// <summary>Ordered by name.</summary>
     IReadOnlyList<MemberInfo> Members();
 
-    /// <inheritdoc cref="SerfNode.MembersWithOverdue"/>
+    /// <inheritdoc cref="ClusterNode.MembersWithOverdue"/>
     IReadOnlyList<MemberInfo> MembersOfCluster() => Members();
 
-    /// <inheritdoc cref="SerfNode.PrunedMembers"/>
+    /// <inheritdoc cref="ClusterNode.PrunedMembers"/>
     IReadOnlyList<MemberInfo> PrunedMembers() => [];
 
     /// <param name="onCompleted">
@@ -118,16 +118,16 @@ internal interface IClientAgent
     /// <summary>The protected names in effect, in order, each with its signers as <c>NAME:KEY</c>.</summary>
     IReadOnlyList<KeyValuePair<string, List<string>>> ProtectedNames => [];
 
-    /// <inheritdoc cref="SerfNode.NeedsSignature"/>
+    /// <inheritdoc cref="ClusterNode.NeedsSignature"/>
     bool NeedsSignature(ByteString name) => true;
 
-    /// <inheritdoc cref="SerfNode.RefusalByAll"/>
+    /// <inheritdoc cref="ClusterNode.RefusalByAll"/>
     string? RefusalByAll(ByteString wireName, EventTarget? target, bool isQuery = false) => null;
 
-    /// <summary>See <see cref="SerfNode.RefusalBySome"/>.</summary>
+    /// <summary>See <see cref="ClusterNode.RefusalBySome"/>.</summary>
     string? RefusalBySome(EventRequest request) => null;
 
-    /// <inheritdoc cref="SerfNode.HoldsOnlyCopy"/>
+    /// <inheritdoc cref="OtherStores.HoldsOnlyCopy"/>
     bool HoldsOnlyCopy => false;
 
     /// <summary>Null if the agent has no event store.</summary>
@@ -209,26 +209,26 @@ internal interface IClientAgent
     /// <param name="sink">The sink of <see cref="FollowRuns"/> or <see cref="ReadHistory"/>.</param>
     void AbandonRecords(object sink);
 
-    /// <inheritdoc cref="SerfNode.EndRollout"/>
+    /// <inheritdoc cref="ClusterNode.EndRollout"/>
     void EndRollout(QueryRollout rollout)
     {
     }
 
-    /// <inheritdoc cref="SerfNode.BeginOnce"/>
+    /// <inheritdoc cref="OnceCoordinator.Begin"/>
     string? Once(in OnceParameters parameters, OnceClient client) => "this agent does not vote";
 
-    /// <inheritdoc cref="SerfNode.ReportOnceDue"/>
+    /// <inheritdoc cref="OnceCoordinator.ReportDue"/>
     string? ReportOnceDue(in OnceParameters parameters) => "this agent does not vote";
 
-    /// <inheritdoc cref="SerfNode.ReportOnceRun"/>
+    /// <inheritdoc cref="OnceCoordinator.Report"/>
     string? ReportOnceRun(
         in OnceParameters parameters, OnceTicket ticket, OnceRunState state, string detail, Func<bool> isThere) =>
         "this agent does not vote";
 
-    /// <inheritdoc cref="SerfNode.ForgetOnceJob"/>
+    /// <inheritdoc cref="OnceCoordinator.Forget"/>
     ForgetResult ForgetOnceJob(ByteString name) => ForgetResult.Refused("this agent does not vote");
 
-    /// <inheritdoc cref="SerfNode.BeginVoterReset"/>
+    /// <inheritdoc cref="OnceCoordinator.BeginReset"/>
     void ResetVoters(Action<string?, string> onCompleted) => onCompleted("this agent does not vote", "");
 
     /// <summary>Makes, cancels or lists invites.</summary>

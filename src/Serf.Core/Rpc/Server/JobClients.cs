@@ -32,7 +32,7 @@ internal sealed class JobClients(
 
     public string? Add(JobClient client, EventFilter queue, string name, HandlerOptions options)
     {
-        if (!node.SharesWork)
+        if (!node.Jobs.SharesWork)
         {
             return RpcNames.NoJobs + "it needs eager gossip, protocol version 3 and at most 507 bytes of tags";
         }
@@ -60,7 +60,7 @@ internal sealed class JobClients(
         HandlerRule added = new(queue, command, IsWorker: true) { Options = options, Client = client };
         _connected.Add(added);
         settings.SetClientRules([.. settings.ClientRules, added]);
-        if (node.Jobs.IsQueue(queue.Name))
+        if (node.Jobs.Queues.IsQueue(queue.Name))
         {
             return null;
         }
@@ -78,7 +78,7 @@ internal sealed class JobClients(
     {
         _silent.RemoveAll(rule => rule.Client == client);
         _silent.AddRange(_connected.FindAll(rule => isSilent && rule.Client == client));
-        node.SetSilentClients(_silent.ConvertAll(static rule => rule.Filter.Name), agent.Clock);
+        node.Jobs.WorkQueue.SetSilent(_silent.ConvertAll(static rule => rule.Filter.Name), agent.Clock);
         handlers.Do(_ => client.IsSilent = isSilent);
     }
 

@@ -56,7 +56,7 @@ internal sealed class AgentStats(
         .. node.SignedNamesOfMembers(MonotonicClock.Now) is { Count: > 0 } signed
             ? [new(RpcNames.MemberSigners, AgentOptions.ToTags([new("names", string.Join(' ', signed))]))]
             : (Section[])[],
-        .. node.OnceStats() is { Count: > 0 } once
+        .. node.Once.Stats() is { Count: > 0 } once
             ? [new("once", AgentOptions.ToTags(once))]
             : (Section[])[],
         .. ReloadStats(),

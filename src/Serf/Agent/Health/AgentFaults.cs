@@ -32,7 +32,8 @@ internal sealed class AgentFaults(EventRouter router, LiveSettings settings, Age
 
     public void Advance(Instant now)
     {
-        ulong lostCount = router.Node.LostEventCount + router.Node.LostJobCount + (ulong)router.Handlers.DroppedCount;
+        ulong lostCount = router.Node.LostEventCount + router.Node.Jobs.WorkQueue.LostCount
+            + (ulong)router.Handlers.DroppedCount;
         _trends.RecordLostEvents(lostCount, router.Node.RecoveredEventCount, now);
         if (now >= NextDeadline)
         {

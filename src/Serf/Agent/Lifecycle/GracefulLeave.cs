@@ -32,13 +32,13 @@ internal sealed class GracefulLeave(
     private int _leavingCount;
     private bool _isRetiring;
 
-    /// <summary>See <see cref="SerfNode.StrandedWork"/>. Any thread may read it once the node is shut down.</summary>
+    /// <summary>See <see cref="JobsExtension.StrandedWork"/>. Any thread may read it after the shutdown.</summary>
     public string? StrandedWork { get; private set; }
 
     /// <summary>The node is about to shut down.</summary>
     public void RecordStrandedWork(Instant now)
     {
-        StrandedWork = node.StrandedWork(now);
+        StrandedWork = node.Jobs.StrandedWork(now);
         if (StrandedWork is not null)
         {
             log.Write(LogLevel.Err, $"agent: Stopping, although {StrandedWork}. Keep its event store");
@@ -53,7 +53,7 @@ internal sealed class GracefulLeave(
             .FindAll(static rule => rule.Filter.IsForJobs)
             .ConvertAll(rule => rule.Options.Timeout ?? options.Get(Settings.HandlerTimeout));
         times.Add(options.Config.Has(Settings.LeaveTimeout) ? options.Get(Settings.LeaveTimeout) : default);
-        times.Add(node.Jobs.HeldCount > 0 ? _jobEndTime : default);
+        times.Add(node.Jobs.Queues.HeldCount > 0 ? _jobEndTime : default);
         times.Sort();
         _jobEndTime = times[^1];
     }
@@ -69,7 +69,7 @@ internal sealed class GracefulLeave(
             notices.Post(new AgentNotice(AgentNoticeKind.Retiring));
         }
 
-        handlers.FindLeavingJobs(lease => loop.Post(at => node.MarkLeavingJob(lease, at)));
+        handlers.FindLeavingJobs(lease => loop.Post(at => node.Jobs.MarkLeaving(lease, at)));
         handlers.CloseCommands(id => loop.Post(_ => node.Commands.Exempt(id)));
         if (node.Commands.Awaited(now) is { } awaited)
         {
@@ -94,7 +94,7 @@ internal sealed class GracefulLeave(
         LastMessage? results = null;
         loop.Post(now =>
         {
-            results = node.EndLeavingJobs(now);
+            results = node.Jobs.EndLeaving(now);
             done.Set();
         });
         done.Wait();
@@ -111,21 +111,21 @@ internal sealed class GracefulLeave(
         limit = end != Instant.Never
             ? TimeSpan.FromMilliseconds(Math.Max((long)(end - start).TotalMilliseconds, 0))
             : limit > _jobEndTime ? limit : _jobEndTime;
-        if (node.Jobs.HeldCount > 0)
+        if (node.Jobs.Queues.HeldCount > 0)
         {
             log.Write(
                 LogLevel.Info,
-                $"agent: Waiting up to {GoDuration.ToText(limit)} for running jobs: {node.Jobs.HeldCount}");
+                $"agent: Waiting up to {GoDuration.ToText(limit)} for running jobs: {node.Jobs.Queues.HeldCount}");
         }
 
-        node.FinishJobs(
+        node.FinishWork(
             limit,
             now =>
             {
                 handlers.EndJobs();
 
                 // Clients may add jobs during the wait for the commands, and other members must get those too.
-                node.Commands.Finish(at => node.FinishJobs(_jobEndTimeout, onCompleted, at, _isRetiring), now);
+                node.Commands.Finish(at => node.FinishWork(_jobEndTimeout, onCompleted, at, _isRetiring), now);
             },
             start,
             _isRetiring);

@@ -123,8 +123,8 @@ internal sealed class LiveSettings(
     {
         List<HandlerRule> all = [.. HandlerRules, .. ClientRules, .. ApplicationRules];
         _streamFilters.ForEach(filters => filters.ForEach(filter => all.Add(new(filter, ""))));
-        node.SetJobTimeouts(all, _options.Get(Settings.HandlerTimeout), MonotonicClock.Now);
-        node.ConfigureJobs(all, _options.Get(Settings.HandlerConcurrency), MonotonicClock.Now);
-        node.SetSharedQueues(SharedQueues.NamesIn(_options.Config), MonotonicClock.Now);
+        node.Jobs.WorkQueue.SetTimeouts(all, _options.Get(Settings.HandlerTimeout), MonotonicClock.Now);
+        node.Jobs.WorkQueue.Configure(all, _options.Get(Settings.HandlerConcurrency), MonotonicClock.Now);
+        node.Jobs.WorkQueue.SetShared(SharedQueues.NamesIn(_options.Config), MonotonicClock.Now);
     }
 }

@@ -2,11 +2,7 @@ using System;
 using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
-using Serf.Cluster.Results;
-using Serf.Cluster.Results.Output;
 using Serf.Cluster.Store.Replication;
-using Serf.Jobs.Copies;
-using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Swim;
@@ -19,27 +15,27 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster;
 
 /// <summary>Dispatches the reports and requests of the gossip layer to the part they concern.</summary>
-internal sealed partial class SerfNode : ISwimObserver
+internal abstract partial class ClusterNode : ISwimObserver
 {
     ReadOnlySpan<byte> ISwimObserver.LocalMeta => _operations.Tags.Meta;
 
     void ISwimObserver.MemberJoined(SwimMember member, Instant now)
     {
         _membership.Tracker.Join(member, now);
-        _workQueue.OnMemberChanged(member.Name, isGone: false, now);
+        OnMemberChanged(member.Name, isGone: false, now);
     }
 
     void ISwimObserver.MemberGone(SwimMember member, Instant now)
     {
         _membership.Tracker.MarkGone(member, now);
         Health.Forget(member.Name);
-        _workQueue.OnMemberChanged(member.Name, isGone: true, now);
+        OnMemberChanged(member.Name, isGone: true, now);
     }
 
     void ISwimObserver.MemberUpdated(SwimMember member, Instant now)
     {
         _membership.Tracker.Update(member, now);
-        _workQueue.OnMemberChanged(member.Name, isGone: false, now);
+        OnMemberChanged(member.Name, isGone: false, now);
     }
 
     void ISwimObserver.MemberConflict(SwimMember existing, in NodeAddress claimed, Instant now)
@@ -93,37 +89,16 @@ internal sealed partial class SerfNode : ISwimObserver
         ReadOnlySpan<byte> body = message[1..];
         switch ((SerfMessageType)message[0])
         {
-            case SerfMessageType.OutputRequest when OutputRequest.Read(body) is { } output:
-                _node.Later(at =>
-                {
-                    Commands.OnAsked(output.Id, at, call);
-                    _outputs.Responder.HandleCall(output, call);
-                });
-                return true;
             case SerfMessageType.PieceRequest when PieceRequest.Read(body) is { } request:
                 _node.Later(at => Files.Server.Handle(request, call, header.RoundTrip, at));
-                return true;
-            case SerfMessageType.CopyRequest when CopyRequest.Read(body) is { } offer:
-                _node.Later(at => _fileHandover.Respond(offer, call, at));
                 return true;
             case SerfMessageType.StoreRequest when StoreRequest.TryRead(body, out StoreRequest wanted):
                 _events.Stored?.Server.Respond(wanted, incoming);
                 return true;
-            case SerfMessageType.ResultRequest when ResultRequest.TryRead(body, out ResultRequest asked):
-                Commands.OnAsked(asked.Id, Swim.Now, call);
-                _results.HandleRequest(asked, relay: null, incoming);
-                return true;
             case SerfMessageType.EventBatch:
                 return TryHandleBatch(body, call, now);
-            case SerfMessageType.KeptTable:
-                _node.Later(_ => Kept.Exchange.Respond(call, Kept.IsOpen));
-                return true;
-            case SerfMessageType.Once:
-                return _once.HandleCall(body, incoming);
-            case SerfMessageType type when JobMessage.HasType(type):
-                return _workQueue.HandleMessage(type, body, now, incoming);
-            default:
-                return false;
+            case SerfMessageType type:
+                return OwnerOf(type)?.HandleCall(type, body, incoming, now) == true;
         }
     }
 
@@ -163,8 +138,7 @@ internal sealed partial class SerfNode : ISwimObserver
             _operations.OnStateMerged(now);
             if (!view.Store.IsEmpty)
             {
-                _workQueue.OnStoreSeen(now);
-                OnStoreDigest(view.Store, now);
+                OnStoreSeen(StoreDigest.Read(view.Store), now);
             }
 
             // A node receives every event sent since it joined the cluster. An event that is still in flight
@@ -206,11 +180,45 @@ internal sealed partial class SerfNode : ISwimObserver
     // The announcement may end in the call that makes it, before its caller waits for it.
     void ISwimObserver.AnnouncementFinished() => _node.Later(_operations.OnAnnouncementFinished);
 
-    // The sender may be of another cluster than the stored events, jobs and votes. It repeats its request.
+    private void OnMemberChanged(ByteString name, bool isGone, Instant now)
+    {
+        foreach (INodeExtension extension in _extensions)
+        {
+            extension.OnMemberChanged(name, isGone, now);
+        }
+    }
+
+    private void OnStoreSeen(StoreDigest? digest, Instant now)
+    {
+        foreach (INodeExtension extension in _extensions)
+        {
+            extension.OnStoreSeen(digest, now);
+        }
+
+        if (digest is not null)
+        {
+            _membership.Outdated.OnStoreSeen(digest.Node, now);
+        }
+    }
+
+    private INodeExtension? OwnerOf(SerfMessageType type)
+    {
+        foreach (INodeExtension extension in _extensions)
+        {
+            if (extension.Owns(type))
+            {
+                return extension;
+            }
+        }
+
+        return null;
+    }
+
+    // The sender may be of another cluster than the stored data. It repeats its request.
     // A call arrives here as a whole if its content was withheld.
     private bool IsWithheld(SerfMessageType type) => _events.Stored is { Return.IsOpen: true }
-        && (type is SerfMessageType.StoreRequest or SerfMessageType.KeptTable or SerfMessageType.Once
-            or SerfMessageType.Call || JobMessage.HasType(type));
+        && (type is SerfMessageType.StoreRequest or SerfMessageType.Call
+            || OwnerOf(type)?.IsOnlyForOwnCluster(type) == true);
 
     /// <returns>False if the message cannot be decoded.</returns>
     private bool TryHandle(ReadOnlySpan<byte> message, Instant now)
@@ -245,13 +253,6 @@ internal sealed partial class SerfNode : ISwimObserver
             case SerfMessageType.StoreResponse when StoreResponse.TryRead(body, out StoreResponse piece):
                 _events.Stored?.Fetcher.HandleResponse(piece, now);
                 return true;
-            case SerfMessageType.ResultRequest or SerfMessageType.ResultResponse or SerfMessageType.OutputRequest
-                or SerfMessageType.OutputResponse or SerfMessageType.Indirect:
-                return TryHandleResults(message, relay: null, now);
-            case SerfMessageType type when JobMessage.HasType(type):
-                return _workQueue.HandleMessage(type, body, now);
-            case SerfMessageType.Once:
-                return _once.HandleMessage(body, now);
             case SerfMessageType.RetiredVoteRequest or SerfMessageType.RetiredVoteResponse:
                 // They come from a voter with 1.12, which OutdatedMembers has logged.
                 return true;
@@ -260,9 +261,10 @@ internal sealed partial class SerfNode : ISwimObserver
             case SerfMessageType.Leave or SerfMessageType.Join or SerfMessageType.Query
                 or SerfMessageType.QueryResponse or SerfMessageType.StoreRequest or SerfMessageType.StoreResponse
                 or SerfMessageType.PieceRequest or SerfMessageType.Call or SerfMessageType.EventBatch
-                or SerfMessageType.TreeEvent or SerfMessageType.TreeReceipt or SerfMessageType.KeptTable
-                or SerfMessageType.CopyRequest:
+                or SerfMessageType.TreeEvent or SerfMessageType.TreeReceipt:
                 return false;
+            case SerfMessageType type when OwnerOf(type) is { } extension:
+                return extension.HandleMessage(type, body, now);
             default:
                 _node.ThrottledLog.Write(
                     now, LogLevel.Warn, $"serf: Received message of unknown type: {message[0]}");
@@ -286,41 +288,5 @@ internal sealed partial class SerfNode : ISwimObserver
         _events.Processor.EndPacket(now);
         _node.Later(_ => call.Respond(EventBatch.Empty));
         return true;
-    }
-
-    /// <param name="relay">The member that has forwarded the message; null if it has come directly.</param>
-    private bool TryHandleResults(ReadOnlySpan<byte> message, ClusterMember? relay, Instant now)
-    {
-        ReadOnlySpan<byte> body = message[1..];
-        switch ((SerfMessageType)message[0])
-        {
-            case SerfMessageType.ResultRequest when ResultRequest.TryRead(body, out ResultRequest asked):
-                Commands.OnAsked(asked.Id, now);
-                _results.HandleRequest(asked, relay);
-                return true;
-            case SerfMessageType.ResultResponse
-                when ResultResponse.Read(body, out ulong token, out ReadOnlySpan<byte> from) is { } report:
-                _router.OnResponse(from, relay);
-                _results.HandleReport(report, token, from, now);
-                return true;
-            case SerfMessageType.OutputRequest when OutputRequest.Read(body) is { } output:
-                Commands.OnAsked(output.Id, now);
-                _outputs.Responder.HandleRequest(output with { Relay = relay });
-                return true;
-            case SerfMessageType.OutputResponse when OutputResponse.Read(body.ToArray()) is { } output:
-                _router.OnResponse(output.Node.Span, relay);
-                _outputs.HandleResponse(output, now);
-                return true;
-            case SerfMessageType.Indirect when IndirectMessage.TryRead(body, out IndirectMessage indirect):
-                if (indirect.IsForwarded)
-                {
-                    return _members.Find(indirect.Node) is not { } via || TryHandleResults(indirect.Inner, via, now);
-                }
-
-                _router.Forward(indirect);
-                return true;
-            default:
-                return false;
-        }
     }
 }

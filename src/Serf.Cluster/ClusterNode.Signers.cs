@@ -11,7 +11,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster;
 
 // What a sender can know about the signers of the members (docs/protocol/signatures.md#what-senders-know).
-internal sealed partial class SerfNode
+internal abstract partial class ClusterNode
 {
     private Signers OwnSigners => _node.MemberSigners.Own;
 
@@ -23,7 +23,7 @@ internal sealed partial class SerfNode
     {
         _node.MemberSigners.RememberOwn();
         _operations.Tags.SetSigners(OwnSigners.Summary, now);
-        JobCopies.Wake(now);
+        Array.ForEach(_extensions, extension => extension.OnSignersChanged(now));
     }
 
     /// <summary>What the other live member at this address has announced.</summary>
@@ -74,7 +74,7 @@ internal sealed partial class SerfNode
             return byClock;
         }
 
-        bool isJob = !isQuery && target?.Keep is null && _workQueue.IsQueue(name);
+        bool isJob = !isQuery && target?.Keep is null && _node.Queues.IsQueue(name);
         bool isAcceptedWithoutHandler = false;
         string? refusal = null;
         string? ofWorker = null;
@@ -87,7 +87,7 @@ internal sealed partial class SerfNode
             if (reason is not null)
             {
                 refusal = reason;
-                ofWorker ??= isJob && _workQueue.IsWorker(member, name) ? reason : null;
+                ofWorker ??= isJob && _node.Queues.IsWorker(member, name) ? reason : null;
             }
             else if (!isJob || MayRun(member, name))
             {
@@ -169,7 +169,7 @@ internal sealed partial class SerfNode
             : _node.MemberSigners.Of(signers)?.RejectionOfKey(name, signature) ?? WrongClock.Of(signature, clocks);
 
     private bool MayRun(ByteString member, ByteString name) =>
-        _workQueue.IsWorker(member, name) || _workQueue.MayHandle(member, name);
+        _node.Queues.IsWorker(member, name) || _node.Queues.MayHandle(member, name);
 
     private IEnumerable<(ByteString Name, SignerSummary Signers)> Recipients(
         EventTarget? target, bool countsThisNode, Instant now)

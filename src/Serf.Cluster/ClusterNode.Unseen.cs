@@ -6,7 +6,7 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 // Nodes that the member list lacks: only peers list them, or they were pruned.
-internal sealed partial class SerfNode
+internal abstract partial class ClusterNode
 {
     /// <summary>Who is expected back.</summary>
     public AbsentMembers Absent => _membership.Absent;
