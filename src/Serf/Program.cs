@@ -24,15 +24,12 @@ internal static class Program
             static flags => new CompletionCommand(flags, Commands!)),
         new("decode", "Decode captured gossip packets", static flags => new DecodeCommand(flags)),
         new("dial-stdio", "Serve a client that connects through ssh", static flags => new DialStdioCommand(flags)),
-        new("init", "Create an encrypted cluster", static flags => new InitCommand(flags)),
-        new("install", "Install or upgrade the systemd service", static flags => new InstallCommand(flags)),
-        new("join", "Join the agent to a cluster", static flags => new JoinCommand(flags)),
-        new("once", "Run a command on only one node of the cluster", static flags => new OnceCommand(flags)),
-        new("reset", "Retire this node and remove its files", static flags => new ResetCommand(flags)),
         new("settings", "Describe the agent's settings", static flags => new SettingsCommand(flags)),
         new(
             "watch", "Print the members or run a command when they change",
             static flags => new WatchCommand(flags)),
+        OnceCommand.Entry,
+        .. SetupCommands.Entries,
     ]);
 
     private static int Main(string[] arguments)

@@ -13,7 +13,7 @@ namespace Serf.Cli;
 internal abstract class ClientCommand(FlagSet flags) : Command(flags)
 {
     /// <summary>The help text for the connection flags and their environment variables.</summary>
-    protected const string ConnectionHelp = """
+    public const string ConnectionHelp = """
           -rpc-addr=ADDRESS         Agent address: HOST:PORT, unix:///PATH or
                                     ssh://[USER@]HOST[:PORT][/SOCKET].
                                     Default: $SERF_RPC_ADDR, the socket of
@@ -25,7 +25,7 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
     private const string DefaultPort = "127.0.0.1:7373";
 
     /// <summary>The pause between two calls of <see cref="AgentPoll{TResponse}.Poll"/>.</summary>
-    protected static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+    public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>A polled agent that does not respond within this time is considered hung.</summary>
     protected static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(5);
@@ -115,7 +115,7 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
     }
 
     /// <summary>The time of the flag <c>-wait</c>.</summary>
-    protected static TimeSpan TimeoutOf(Flag<string> wait) =>
+    public static TimeSpan TimeoutOf(Flag<string> wait) =>
         wait.Value.Length == 0 ? TimeSpan.FromMinutes(5)
         : GoDuration.TryParse(wait.Value, out TimeSpan timeout, out _) && timeout > TimeSpan.Zero ? timeout
         : throw new CommandException($"Invalid time for -wait: '{wait.Value}'. Example: -wait=10m");

@@ -1,5 +1,7 @@
 using System;
 using Serf.Cli.Commands;
+using Serf.Cli.Events;
+using Serf.Cli.Parsing;
 using Serf.Dashboard.Cli;
 using Serf.Deploys.Cli;
 using Serf.Jobs.Cli;
@@ -13,28 +15,28 @@ internal static class ClientCommands
     /// <returns>These commands and the others, sorted by name.</returns>
     public static CommandEntry[] With(CommandEntry[] others)
     {
-        CommandEntry[] all = [.. Entries(), .. others];
+        CommandEntry[] all =
+        [
+            .. Entries(), QueueCommand.Entry, .. DeployCommands.Entries, InviteCommand.Entry, DashboardCommand.Entry,
+            .. others,
+        ];
         Array.Sort(all, static (one, other) => string.CompareOrdinal(one.Name, other.Name));
         return all;
     }
 
+    private static EventExtension[] EventExtensions(FlagSet flags) => [new RolloutEvents(flags), new JobEvents(flags)];
+
     private static CommandEntry[] Entries() =>
     [
         new(
-            "dashboard", "Print an address that signs a browser in",
-            static flags => new DashboardCommand(flags)),
-        new("deploy", "Roll out a version, also to nodes that come later", static flags => new DeployCommand(flags)),
-        new(
             "event", "Send an event that runs handlers on all nodes",
-            static flags => new EventCommand(flags)),
+            static flags => new EventCommand(flags, EventExtensions)),
         new("force-leave", "Mark a failed member as left", static flags => new ForceLeaveCommand(flags)),
         new("handlers", "Show event handlers and their backlog", static flags => new HandlersCommand(flags)),
         new(
             "history", "Show past events, their results and membership changes",
             static flags => new HistoryCommand(flags)),
         new("info", "Show the agent's statistics", static flags => new InfoCommand(flags)),
-        new("invite", "Print a token with which a new node joins", static flags => new InviteCommand(flags)),
-        new("kept", "Show or delete deploys and kept events", static flags => new KeptCommand(flags)),
         new(
             "keygen", "Generate an encryption key or a signing key",
             static flags => new KeygenCommand(flags)),
@@ -45,14 +47,11 @@ internal static class ClientCommands
             "monitor", "Stream the agent's log and cluster events",
             static flags => new MonitorCommand(flags)),
         new("query", "Send a query and collect the responses", static flags => new QueryCommand(flags)),
-        new("queue", "Show and manage work queues and their jobs", static flags => new QueueCommand(flags)),
         new(
             "reachability", "Test that every live member is reachable",
             static flags => new ReachabilityCommand(flags)),
         new("reload", "Reload the agent's configuration", static flags => new ReloadCommand(flags)),
-        new("rollback", "Go back to an earlier version", static flags => new RollbackCommand(flags)),
         new("rtt", "Estimate the round-trip time between two members", static flags => new RttCommand(flags)),
-        new("run", "Run a signed shell command on the nodes", static flags => new RunCommand(flags)),
         new("tags", "Change the local node's tags", static flags => new TagsCommand(flags)),
         new("top", "Show a live overview of the cluster", static flags => new TopCommand(flags)),
         new("version", "Print the version", static flags => new VersionCommand(flags)),

@@ -196,11 +196,11 @@ internal abstract class Command(FlagSet flags)
     /// <exception cref="CommandException">The command failed.</exception>
     protected virtual int Run(CliContext context) => 0;
 
-    protected static CommandException Misuse(string text) => new(text, isUsage: true);
+    public static CommandException Misuse(string text) => new(text, isUsage: true);
 
     /// <summary>Whether the flag <c>-format</c> asks for JSON, not for text.</summary>
     /// <exception cref="CommandException">The format is neither JSON nor text.</exception>
-    protected static bool IsJson(Flag<string> format) => format.Value switch
+    public static bool IsJson(Flag<string> format) => format.Value switch
     {
         "json" => true,
         "text" => false,

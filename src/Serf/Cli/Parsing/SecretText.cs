@@ -1,3 +1,4 @@
+using System;
 using System.IO;
 using Serf.Formats.Text;
 using Serf.Linux.Interop;
@@ -13,6 +14,21 @@ internal static class SecretText
     private const int CommandSecretSizeMax = 64 * 1024;
 
     private const string StandardInput = "-";
+
+    private static readonly string[] _namesOfInput = ["fd:0", "/dev/stdin", "/dev/fd/0", "/proc/self/fd/0"];
+
+    /// <summary>Whether a key or a token is read from stdin. That must never travel to the nodes.</summary>
+    /// <param name="flagWords">All flags of the command line, and their values.</param>
+    /// <exception cref="CommandException">It is, and <paramref name="sendsAll"/> is set.</exception>
+    public static bool TakesStdin(CliContext context, ReadOnlySpan<string> flagWords, bool sendsAll)
+    {
+        string?[] sources = [.. flagWords, context.Environment("SERF_SIGN"), context.Environment("SERF_RPC_AUTH_FILE")];
+        bool isTaken = Array.Exists(
+            sources, static word => Array.IndexOf(_namesOfInput, word?[(word.IndexOf('=') + 1)..]) >= 0);
+        return isTaken && sendsAll
+            ? throw new CommandException("Error: -stdin cannot be used while another flag reads stdin")
+            : isTaken;
+    }
     private const char FileMark = '@';
 
     /// <summary>

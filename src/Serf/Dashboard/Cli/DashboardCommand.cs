@@ -21,6 +21,9 @@ internal sealed class DashboardCommand(FlagSet flags) : ClientCommand(flags)
 
     private readonly Flag<string> _format = flags.AddText("format", "text");
 
+    public static CommandEntry Entry =>
+        new("dashboard", "Print an address that signs a browser in", static flags => new DashboardCommand(flags));
+
     public override string Help => $$"""
         Usage: serf dashboard [options]
 

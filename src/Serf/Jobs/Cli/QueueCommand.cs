@@ -33,6 +33,9 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<string> _format = flags.AddText("format", "text");
     private readonly SignFlag _sign = new(flags);
 
+    public static CommandEntry Entry =>
+        new("queue", "Show and manage work queues and their jobs", static flags => new QueueCommand(flags));
+
     public override string Help => $$"""
         Usage: serf queue [options] [NAME]
 

@@ -38,6 +38,9 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<bool> _reset = flags.AddBool("reset-voters");
     private readonly Flag<TimeSpan> _timeout = flags.AddDuration("timeout", TimeSpan.FromSeconds(15));
 
+    public static CommandEntry Entry =>
+        new("once", "Run a command on only one node of the cluster", static flags => new OnceCommand(flags));
+
     public override string Help => $$"""
         Usage: serf once [options] KEY -- COMMAND [ARGUMENTS]
 

@@ -33,6 +33,9 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<bool> _list = flags.AddBool("list");
     private readonly Flag<long> _uses = flags.AddInt("uses", 1);
 
+    public static CommandEntry Entry =>
+        new("invite", "Print a token with which a new node joins", static flags => new InviteCommand(flags));
+
     public override string Help => $$"""
         Usage: serf invite [options]
 

@@ -22,25 +22,10 @@ internal sealed class InputFlags(FlagSet flags, bool canSend)
     // that stays open and empty takes this long, and that is refused.
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(3);
 
-    private static readonly string[] _namesOfInput = ["fd:0", "/dev/stdin", "/dev/fd/0", "/proc/self/fd/0"];
-
     private readonly Flag<bool> _none = flags.AddBool("n");
     private readonly Flag<bool> _all = canSend ? flags.AddBool("stdin") : new() { Value = false };
 
     public bool SendsAll => _all.Value;
-
-    /// <summary>Whether a key or a token is read from stdin. That must never travel to the nodes.</summary>
-    /// <param name="flagWords">All flags of the command line, and their values.</param>
-    /// <exception cref="CommandException">It is, and <paramref name="sendsAll"/> is set.</exception>
-    public static bool IsTaken(CliContext context, ReadOnlySpan<string> flagWords, bool sendsAll)
-    {
-        string?[] sources = [.. flagWords, context.Environment("SERF_SIGN"), context.Environment("SERF_RPC_AUTH_FILE")];
-        bool isTaken = Array.Exists(
-            sources, static word => Array.IndexOf(_namesOfInput, word?[(word.IndexOf('=') + 1)..]) >= 0);
-        return isTaken && sendsAll
-            ? throw new CommandException("Error: -stdin cannot be used while another flag reads stdin")
-            : isTaken;
-    }
 
     /// <summary>
     /// Nothing shows whom an input is for. Without it, "cat >file" would empty that file on each node. And if it is
@@ -55,7 +40,7 @@ internal sealed class InputFlags(FlagSet flags, bool canSend)
             throw new CommandException("-n cannot be used with -stdin.", isUsage: true);
         }
 
-        bool isTaken = IsTaken(context, words.AsSpan(..^flags.Arguments.Length), _all.Value);
+        bool isTaken = SecretText.TakesStdin(context, words.AsSpan(..^flags.Arguments.Length), _all.Value);
         if (_none.Value || _all.Value || isTaken || new WaitingInput(context.InputDescriptor).HasEnded(_patience))
         {
             return;
