@@ -11,6 +11,7 @@ using Serf.Fuzz.Engine;
 using Serf.Hosts.History;
 using Serf.Http;
 using Serf.Http.Endpoints;
+using Serf.Http.Metrics;
 using Serf.Primitives;
 using Serf.Rpc.Server;
 using Serf.Wire.Messages;
@@ -87,7 +88,7 @@ internal sealed partial class HttpTarget : FuzzTarget
         MetricsPage metrics = new(agent, node, new AgentMetrics(), new RunTotals());
         agent.MemberList.Add(new(node, NodeAddress.FromIPv4(1, 2), Tags.Empty, MemberStatus.Alive, default));
         HttpGate gate = new(ByteString.FromText("token"), ["a"], isFile: false) { AllowsControl = true };
-        HttpRouter site = new(agent, gate, new TokenGuard(), feeds, metrics, new NoEntropy());
+        HttpRouter site = new(agent, gate, new TokenGuard(), HttpRoutes.All(agent, gate, feeds, metrics, new NoEntropy()));
         FakeOutput output = new();
         HttpSession session = new(site, output, default)
         {

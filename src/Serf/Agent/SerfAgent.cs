@@ -321,7 +321,7 @@ internal sealed class SerfAgent
     /// <summary>Looks at the commands that delay the end of the agent. A notice names them.</summary>
     public void ReviewCommands()
     {
-        Handlers.UnblockCommands();
+        Handlers.Commands.Unblock();
         _loop.Post(now =>
             _notices.Post(new AgentNotice(AgentNoticeKind.CommandsAwaited, _node.Commands.Awaited(now) ?? "")));
     }
@@ -532,7 +532,7 @@ internal sealed class SerfAgent
         if (_store is not null)
         {
             handlers.UseStore(_store.Checkpoints, _store.Events.Options.IsDefault);
-            handlers.UseCommands(path + "/commands", _options.Get(Settings.NodeName), callbacks.Interrupted);
+            handlers.Commands.UseDirectory(path + "/commands", _options.Get(Settings.NodeName), callbacks.Interrupted);
         }
 
         return handlers;

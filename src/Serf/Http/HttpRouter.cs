@@ -1,10 +1,5 @@
 using System;
-using System.Text;
 using Serf.Cluster;
-using Serf.Cluster.Keys;
-using Serf.Deploys.Formats;
-using Serf.Http.Endpoints;
-using Serf.Jobs.Http;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
@@ -16,20 +11,14 @@ namespace Serf.Http;
 /// The content of the HTTP port: finds the answer to each request (<c>docs/http.md</c>), and decides who may
 /// access it. Node thread only.
 /// </summary>
-internal sealed class HttpRouter(
-    IClientAgent agent, HttpGate gate, TokenGuard guard, EventFeeds feeds, MetricsPage metrics,
-    IEntropy entropy)
+internal sealed class HttpRouter(IClientAgent agent, HttpGate gate, TokenGuard guard, HttpRoute[] routes)
 {
     public const string JsonType = "application/json";
 
     /// <summary>One JSON object per line.</summary>
     public const string LinesType = "application/x-ndjson";
 
-    private const string TextType = "text/plain; charset=utf-8";
-
-    // Placeholder for the nonce in the dashboard. The browser accepts only a style and a script with the
-    // nonce.
-    private const string NonceMark = "NONCE-NONCE-NONCE";
+    public const string TextType = "text/plain; charset=utf-8";
 
     /// <summary>Memory for one answer at a time.</summary>
     public ByteBuffer Scratch { get; } = new();
@@ -43,7 +32,7 @@ internal sealed class HttpRouter(
 
     public Instant Now => agent.Clock;
 
-    public HttpRoute[] Routes => field ??= NewRoutes();
+    public HttpRoute[] Routes => routes;
 
     /// <summary>Looks at the head only, so that nothing is read for an unauthorized client.</summary>
     /// <returns>Null if the request will be answered.</returns>
@@ -141,78 +130,9 @@ internal sealed class HttpRouter(
         return holder ?? session.Caller;
     }
 
-    private HttpRoute[] NewRoutes()
-    {
-        MemberEndpoints members = new(agent, feeds);
-        OpenEvents open = new(agent, feeds.Past);
-        EventEndpoints events = new(agent, feeds, gate, open);
-        ControlEndpoints control = new(agent, gate);
-        QueueEndpoints queues = new(agent, gate, open);
-        return
-        [
-            new("GET /", HttpRight.None, request => request.Parameters.Rest() ?? RespondPage(request.Session)),
-            new("GET /healthz", HttpRight.None, static request => RespondText(request, 200, "ok")),
-            new("GET /readyz", HttpRight.None, request => agent.UnhealthyReason is { } reason
-                ? RespondText(request, 503, reason)
-                : RespondText(request, 200, "ready")),
-            new("GET /metrics", HttpRight.Monitor, request =>
-                request.Parameters.Rest() ?? RespondMetrics(request)),
-            new("GET /v1/members", HttpRight.Local, members.List),
-            new("GET /v1/members/*", HttpRight.Local, members.Show),
-            new("GET /v1/coordinates", HttpRight.Read, members.ListCoordinates),
-            new("GET /v1/targets", HttpRight.Monitor, members.ListTargets),
-            new("GET /v1/events", HttpRight.Read, events.Follow),
-            new("GET /v1/events/*", HttpRight.Local, open.GuardEvent(request => events.FollowRuns(request, false)))
-            {
-                FollowsRuns = true,
-            },
-            new("GET /v1/history", HttpRight.Read, request => HistoryFeed.Begin(request, agent, feeds)),
-            new("GET /v1/info", HttpRight.Read, control.Info),
-            new("GET /v1/alarms", HttpRight.Read, control.ListAlarms),
-            new("GET /v1/handlers", HttpRight.Read, control.ListHandlers),
-            new("GET /v1/kept", HttpRight.Read, request =>
-                request.Parameters.Rest() ?? request.Reply(KeptJson.Write(new(), agent.Kept(), claims: []))),
-            new("GET /v1/queues", HttpRight.Read, queues.List),
-            new("GET /v1/queues/*/jobs", HttpRight.Read, queues.ListJobs),
-            new("GET /v1/queues/*/failed", HttpRight.Read, queues.ListFailedIds),
-            new("GET /v1/jobs/*", HttpRight.Local, open.GuardJob(queues.Show)),
-            new("POST /v1/event/*", HttpRight.Local, events.SendEvent) { TakesBody = true, FollowsRuns = true },
-            new("POST /v1/query/*", HttpRight.Local, events.SendQuery) { TakesBody = true },
-            new("POST /v1/events/*/retry", HttpRight.Token, request => events.FollowRuns(request, true))
-            {
-                FollowsRuns = true,
-            },
-            new("POST /v1/members/*/force-leave", HttpRight.Token, control.ForceLeave),
-            new("POST /v1/jobs/*/retry", HttpRight.Token, queues.Retry),
-            new("POST /v1/jobs/*/cancel", HttpRight.Local, open.GuardJob(queues.Cancel)),
-            new("POST /v1/queues/*/retry", HttpRight.Token, queues.RetryAll) { TakesBody = true },
-            new("POST /v1/queues/*/clear-failed", HttpRight.Token, queues.ClearFailed) { TakesBody = true },
-            new("POST /v1/queues/*/create", HttpRight.Control, queues.Create),
-            new("POST /v1/queues/*/clear", HttpRight.Control, queues.Clear),
-            new("POST /v1/queues/*/delete", HttpRight.Control, queues.Delete),
-            new("POST /v1/drain", HttpRight.Control, request => queues.SetDraining(request, true)),
-            new("POST /v1/resume", HttpRight.Control, request => queues.SetDraining(request, false)),
-            new("POST /v1/handlers/skip", HttpRight.Control, queues.SkipHandler),
-            new("POST /v1/join", HttpRight.Control, control.Join),
-            new("POST /v1/leave", HttpRight.Control, control.Leave),
-            new("POST /v1/tags", HttpRight.Control, control.SetTags),
-            new("POST /v1/keys/rotate", HttpRight.Keys, control.RotateKeys),
-            Keys("GET /v1/keys", KeyOperation.List),
-            Keys("POST /v1/keys/install", KeyOperation.Install),
-            Keys("POST /v1/keys/use", KeyOperation.Use),
-            Keys("POST /v1/keys/remove", KeyOperation.Remove),
-        ];
-
-        HttpRoute Keys(string line, KeyOperation operation) =>
-            new(line, HttpRight.Keys, request => control.ChangeKeys(request, operation))
-            {
-                TakesBody = true,
-            };
-    }
-
     private HttpRoute? Find(ReadOnlySpan<byte> path, out ReadOnlySpan<byte> name)
     {
-        foreach (HttpRoute route in Routes)
+        foreach (HttpRoute route in routes)
         {
             if (route.Matches(path, out name))
             {
@@ -221,37 +141,6 @@ internal sealed class HttpRouter(
         }
 
         name = default;
-        return null;
-    }
-
-    // Parameters are ignored, because monitors add their own to get past caches.
-    private static HttpError? RespondText(HttpRequest request, int status, string line)
-    {
-        request.Session.Reply(status, TextType, Encoding.UTF8.GetBytes(line + "\n"));
-        return null;
-    }
-
-    private HttpError? RespondMetrics(HttpRequest request)
-    {
-        request.Hold();
-        MetricsPage page = request.Caller >= HttpCaller.Reader ? metrics : metrics.WithoutArguments;
-        page.Read(request.Now, text => request.Session.Reply(200, "text/plain; version=0.0.4; charset=utf-8", text));
-        return null;
-    }
-
-    private HttpError? RespondPage(HttpSession session)
-    {
-        Span<byte> random = stackalloc byte[NonceMark.Length];
-        entropy.Fill(random);
-        string nonce = Convert.ToHexStringLower(random);
-        session.Reply(
-            200,
-            "text/html; charset=utf-8",
-            Encoding.UTF8.GetBytes(
-                Encoding.UTF8.GetString(PageText.Bytes).Replace(NonceMark, nonce, StringComparison.Ordinal)),
-            $"Content-Security-Policy: default-src 'none'; script-src 'nonce-{nonce}'; "
-            + $"style-src 'nonce-{nonce}'; connect-src 'self'; base-uri 'none'; form-action 'none'; "
-            + "frame-ancestors 'none'\r\nReferrer-Policy: no-referrer\r\n");
         return null;
     }
 }

@@ -6,6 +6,7 @@ using Serf.Agent.Telemetry;
 using Serf.Host;
 using Serf.Hosts.History;
 using Serf.Http.Endpoints;
+using Serf.Http.Metrics;
 using Serf.Net.Connections;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -60,7 +61,8 @@ internal sealed class HttpServer(
         EventFeeds feeds = new(past, node, agent.Members);
         RunTotals runs = new();
         MetricsPage page = new(agent, node, metrics, runs);
-        HttpRouter site = new(agent, gate, guard, feeds, page, new SystemEntropy()) { Room = HttpRoom.OfThisProcess() };
+        HttpRoute[] routes = HttpRoutes.All(agent, gate, feeds, page, new SystemEntropy());
+        HttpRouter site = new(agent, gate, guard, routes) { Room = HttpRoom.OfThisProcess() };
         return new HttpServer(listener, site, feeds, runs, agent.Log, mailbox)
         {
             ConnectionCountMax = site.Room.ConnectionCount,

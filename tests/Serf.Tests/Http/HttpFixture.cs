@@ -11,6 +11,7 @@ using Serf.Host;
 using Serf.Hosts.History;
 using Serf.Http;
 using Serf.Http.Endpoints;
+using Serf.Http.Metrics;
 using Serf.Primitives;
 using Serf.Rpc.Server;
 using Serf.Wire.Messages;
@@ -61,7 +62,7 @@ internal sealed class HttpFixture
             IsLocked = token.Length > 0,
             IsRpcOpen = () => isRpcOpen,
         };
-        Site = new HttpRouter(Agent, gate, new TokenGuard(), Feeds, metrics, new SystemEntropy());
+        Site = new HttpRouter(Agent, gate, new TokenGuard(), HttpRoutes.All(Agent, gate, Feeds, metrics, new SystemEntropy()));
         Session = new HttpSession(Site, Output, Now) { Caller = gate.CallerOf(isLocal) };
     }
 

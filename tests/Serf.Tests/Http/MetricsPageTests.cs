@@ -5,6 +5,7 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Health;
 using Serf.Cluster.Members;
 using Serf.Http.Endpoints;
+using Serf.Http.Metrics;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;

@@ -374,7 +374,7 @@ internal sealed class AgentLifecycle(
                     wait.EndCommands();
 
                     // Other workers will start these jobs again.
-                    agent.Handlers.EndJobs();
+                    agent.Handlers.Jobs.End();
                     last = Instant.Min(last, MonotonicClock.Now + _hurriedJobEndTime);
                     break;
             }

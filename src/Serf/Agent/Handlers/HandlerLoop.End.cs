@@ -4,9 +4,6 @@ using System.Globalization;
 using System.Threading;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
-using Serf.Deploys.Agent;
-using Serf.Deploys.Runs;
-using Serf.Linux.Processes;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
 
@@ -97,6 +94,9 @@ internal sealed partial class HandlerLoop
         });
     }
 
+    /// <summary>A run begins. Other threads see that at once.</summary>
+    public void MarkRunning() => _isRunning = true;
+
     /// <summary>Brings <see cref="States"/> up to date.</summary>
     public void UpdateStates(long now)
     {
@@ -110,53 +110,14 @@ internal sealed partial class HandlerLoop
     public void BeginDrain(bool toTheEnd)
     {
         Scheduler.LeavesStored = true;
-        Scheduler.Commands.StopAll();
+        _extension.BeginDrain();
         _isDraining = true;
         _drainsToTheEnd = toTheEnd;
     }
 
-    /// <inheritdoc cref="HandlerRunner.FindLeavingJobs"/>
-    public void FindLeavingJobs(Action<JobLease> onFound)
-    {
-        foreach (HandlerQueue queue in Table.Queues)
-        {
-            if (queue.RunningInvocation?.Lease is { IsLeaving: false } && RunsLeave(queue))
-            {
-                _observer.Report(LogLevel.Info, $"agent: The job of '{queue.Command}' asks for the leave");
-                queue.MarkLeaving(hasRead: WorkerOf(queue)?.HasNotRead != true).ForEach(onFound);
-            }
-        }
-    }
-
-    /// <inheritdoc cref="HandlerRunner.EndJobs"/>
-    public void EndJobs()
-    {
-        Scheduler.EndsJobs = true;
-        Clients.CancelAll();
-        _running.FindAll(process => process.Script is HandlerQueue { TakesJobs: true } queue && !IsLeaving(queue))
-            .ForEach(static process => process.Expire(Environment.TickCount64));
-        foreach (HandlerQueue queue in Table.Queues)
-        {
-            if (queue is { TakesJobs: true, Running: not null } && !IsLeaving(queue))
-            {
-                WorkerOf(queue)?.Close();
-            }
-        }
-    }
-
-    private bool RunsLeave(HandlerQueue queue)
-    {
-        int leader = WorkerOf(queue)?.Process
-            ?? _running.Find(process => process.Script == queue && process.Process > 0)?.Process
-            ?? 0;
-        return leader > 0 && ProcessTable.FindInSession(leader, AgentWaiters.IsLeave).Count > 0;
-    }
-
-    private static bool IsLeaving(HandlerQueue queue) => queue.RunningInvocation?.Lease is { OutlivesNode: true };
-
     private void ReportDrained()
     {
-        if (_isDraining && !HasWork() && _guarded.Count == 0 && !_running.Exists(static one => one.IsPastLimit))
+        if (_isDraining && !HasWork() && !_extension.HasProcesses && !_running.Exists(static one => one.IsPastLimit))
         {
             _isDraining = false;
             _observer.Drained();
@@ -240,11 +201,11 @@ internal sealed partial class HandlerLoop
         }
 
         Scheduler.End();
-        KillCommands();
+        _extension.KillProcesses();
         _running.ForEach(process => process.Release());
         _running.Clear();
         EndWorkers();
-        Scheduler.Records.Flush();
+        _extension.Flush();
         Table.Close();
         ReportUnhandled();
         Errors.Finish();

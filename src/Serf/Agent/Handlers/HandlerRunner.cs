@@ -6,7 +6,7 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Results;
 using Serf.Cluster.Store;
 using Serf.Deploys.Agent;
-using Serf.Deploys.Runs;
+using Serf.Jobs.Agent;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
@@ -36,12 +36,18 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
         int queueDepthMax = Limits.HandlerQueueDepthMax)
     {
         _observer = observer;
-        Loop = new HandlerLoop(observer, _inbox, queueDepthMax);
+        Commands = new CommandProcesses(observer, _inbox);
+        Loop = new HandlerLoop(observer, _inbox, Commands, queueDepthMax);
+        Jobs = new JobProcesses(Loop, observer, _inbox);
         Loop.Scheduler.ProcessCountMax = processCountMax;
     }
 
     /// <summary>The thread that owns the handlers, and its settings.</summary>
     internal HandlerLoop Loop { get; }
+
+    public CommandProcesses Commands { get; }
+
+    public JobProcesses Jobs { get; }
 
     /// <summary>Number of events that were dropped because too many were waiting.</summary>
     public long DroppedCount => Loop.DroppedCount;
@@ -68,14 +74,6 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
         _hasStore = true;
     }
 
-    /// <summary>Gives commands their working directories. Before the first <see cref="Configure"/>.</summary>
-    /// <inheritdoc cref="CommandDirectories.CleanUp" path="/param"/>
-    public void UseCommands(string path, string nodeName, Action<EventId, string> onInterrupted)
-    {
-        Loop.Directories = new CommandDirectories(path, _inbox.Post);
-        Loop.Directories.CleanUp(nodeName, onInterrupted);
-    }
-
     /// <summary>Replaces the handlers. On the node's thread, or before it starts.</summary>
     public void Configure(IReadOnlyList<HandlerRule> handlers)
     {
@@ -98,7 +96,7 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
         }
     }
 
-    /// <inheritdoc cref="ICommandHost.ReplaceWorkers"/>
+    /// <inheritdoc cref="HandlerLoop.ReplaceWorkers"/>
     /// <remarks>Any thread.</remarks>
     public void ReplaceWorkers() => _inbox.Post(Loop.ReplaceWorkers);
 
@@ -163,23 +161,6 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
     /// same signal are treated as stopped with the agent. Any thread.
     /// </summary>
     public void LeaveStored() => _inbox.Post(() => Loop.Scheduler.LeavesStored = true);
-
-    /// <summary>A client has asked for a leave. No further command starts. Any thread.</summary>
-    /// <param name="isLeaving">Receives each command that is such a client, on the handler thread.</param>
-    public void CloseCommands(Action<EventId> isLeaving) => _inbox.Post(() => Loop.CloseCommands(isLeaving));
-
-    /// <summary>A client has asked for a leave. Looks for the jobs that are such clients. Any thread.</summary>
-    /// <param name="onFound">Runs for each of them, on the handler thread.</param>
-    public void FindLeavingJobs(Action<JobLease> onFound) => _inbox.Post(() => Loop.FindLeavingJobs(onFound));
-
-    /// <summary>Ends the programs with which commands wait for the stopping agent. Any thread.</summary>
-    public void UnblockCommands() => _inbox.Post(Loop.UnblockCommands);
-
-    /// <summary>
-    /// Ends the runs of jobs as their timeout would, so that no run overlaps with its retry on another node.
-    /// A job that has asked for the leave goes on. Any thread.
-    /// </summary>
-    public void EndJobs() => _inbox.Post(Loop.EndJobs);
 
     /// <summary>
     /// Starts no more handlers. The output of running ones is read until <see cref="Dispose"/>. Any thread.

@@ -69,8 +69,8 @@ internal sealed class GracefulLeave(
             notices.Post(new AgentNotice(AgentNoticeKind.Retiring));
         }
 
-        handlers.FindLeavingJobs(lease => loop.Post(at => node.Jobs.MarkLeaving(lease, at)));
-        handlers.CloseCommands(id => loop.Post(_ => node.Commands.Exempt(id)));
+        handlers.Jobs.FindLeaving(lease => loop.Post(at => node.Jobs.MarkLeaving(lease, at)));
+        handlers.Commands.Close(id => loop.Post(_ => node.Commands.Exempt(id)));
         if (node.Commands.Awaited(now) is { } awaited)
         {
             log.Write(LogLevel.Info, "agent: Waiting for " + awaited);
@@ -122,7 +122,7 @@ internal sealed class GracefulLeave(
             limit,
             now =>
             {
-                handlers.EndJobs();
+                handlers.Jobs.End();
 
                 // Clients may add jobs during the wait for the commands, and other members must get those too.
                 node.Commands.Finish(at => node.FinishWork(_jobEndTimeout, onCompleted, at, _isRetiring), now);

@@ -20,12 +20,28 @@ internal sealed class ControlEndpoints(IClientAgent agent, HttpGate gate)
     // The request is valid, but the agent or the cluster could not do it.
     private const int Conflict = 409;
 
-    public HttpError? Info(HttpRequest request) => request.Parameters.Rest() ?? request.Reply(
+    public HttpRoute[] Routes() =>
+    [
+        new("GET /v1/info", HttpRight.Read, Info),
+        new("GET /v1/alarms", HttpRight.Read, ListAlarms),
+        new("GET /v1/handlers", HttpRight.Read, ListHandlers),
+        new("POST /v1/members/*/force-leave", HttpRight.Token, ForceLeave),
+        new("POST /v1/join", HttpRight.Control, Join),
+        new("POST /v1/leave", HttpRight.Control, Leave),
+        new("POST /v1/tags", HttpRight.Control, SetTags),
+        new("POST /v1/keys/rotate", HttpRight.Keys, RotateKeys),
+        Keys("GET /v1/keys", KeyOperation.List),
+        Keys("POST /v1/keys/install", KeyOperation.Install),
+        Keys("POST /v1/keys/use", KeyOperation.Use),
+        Keys("POST /v1/keys/remove", KeyOperation.Remove),
+    ];
+
+    private HttpError? Info(HttpRequest request) => request.Parameters.Rest() ?? request.Reply(
         ReportJson.Info(
             new JsonWriter(),
             ReportJson.Sections(agent.Stats(), new RpcMembers(agent.Members(), isDetailed: true))));
 
-    public HttpError? ListAlarms(HttpRequest request)
+    private HttpError? ListAlarms(HttpRequest request)
     {
         if (request.Parameters.Rest() is { } error)
         {
@@ -38,10 +54,10 @@ internal sealed class ControlEndpoints(IClientAgent agent, HttpGate gate)
         return null;
     }
 
-    public HttpError? ListHandlers(HttpRequest request) => request.Parameters.Rest()
+    private HttpError? ListHandlers(HttpRequest request) => request.Parameters.Rest()
         ?? request.Reply(ReportJson.Handlers(new JsonWriter(), agent.Handlers().Handlers));
 
-    public HttpError? ForceLeave(HttpRequest request)
+    private HttpError? ForceLeave(HttpRequest request)
     {
         bool prune = false;
         MemberInfo? member = agent.MembersOfCluster().FirstOrDefault(one => one.Name == request.Name);
@@ -53,7 +69,7 @@ internal sealed class ControlEndpoints(IClientAgent agent, HttpGate gate)
         return error ?? Call(request, done => agent.ForceLeave(done, request.Name.Span, prune));
     }
 
-    public HttpError? Join(HttpRequest request)
+    private HttpError? Join(HttpRequest request)
     {
         bool replay = false;
         List<ByteString> addresses = request.Parameters.TakeAll("address");
@@ -65,13 +81,13 @@ internal sealed class ControlEndpoints(IClientAgent agent, HttpGate gate)
             replay));
     }
 
-    public HttpError? Leave(HttpRequest request)
+    private HttpError? Leave(HttpRequest request)
     {
         request.IsLeave = true;
         return request.Parameters.Rest() ?? Call(request, done => AgentOperations.Leave(agent, "agent.http", done));
     }
 
-    public HttpError? SetTags(HttpRequest request)
+    private HttpError? SetTags(HttpRequest request)
     {
         List<ByteString> delete = request.Parameters.TakeAll("delete");
         return request.Parameters.Take("set", out Tags set, "KEY=VALUE")
@@ -80,7 +96,7 @@ internal sealed class ControlEndpoints(IClientAgent agent, HttpGate gate)
             ?? Call(request, done => agent.SetTags(done, set, delete));
     }
 
-    public HttpError? ChangeKeys(HttpRequest request, KeyOperation operation)
+    private HttpError? ChangeKeys(HttpRequest request, KeyOperation operation)
     {
         bool isList = operation == KeyOperation.List;
         string key = ByteText.FromBytes(request.Body ?? []).Trim();
@@ -106,7 +122,7 @@ internal sealed class ControlEndpoints(IClientAgent agent, HttpGate gate)
         return rejection;
     }
 
-    public HttpError? RotateKeys(HttpRequest request)
+    private HttpError? RotateKeys(HttpRequest request)
     {
         bool force = false;
         List<ByteString> allowed = request.Parameters.TakeAll("allow");
@@ -142,4 +158,7 @@ internal sealed class ControlEndpoints(IClientAgent agent, HttpGate gate)
         });
         return null;
     }
+
+    private HttpRoute Keys(string line, KeyOperation operation) =>
+        new(line, HttpRight.Keys, request => ChangeKeys(request, operation)) { TakesBody = true };
 }

@@ -28,10 +28,26 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
 
     private const string EventStreamType = "text/event-stream";
 
+    public HttpRoute[] Routes() =>
+    [
+        new("GET /v1/events", HttpRight.Read, Follow),
+        new("GET /v1/events/*", HttpRight.Local, open.GuardEvent(request => FollowRuns(request, false)))
+        {
+            FollowsRuns = true,
+        },
+        new("GET /v1/history", HttpRight.Read, request => HistoryFeed.Begin(request, agent, feeds)),
+        new("POST /v1/event/*", HttpRight.Local, SendEvent) { TakesBody = true, FollowsRuns = true },
+        new("POST /v1/query/*", HttpRight.Local, SendQuery) { TakesBody = true },
+        new("POST /v1/events/*/retry", HttpRight.Token, request => FollowRuns(request, true))
+        {
+            FollowsRuns = true,
+        },
+    ];
+
     /// <summary>
     /// Follows events. A client that names its last event first receives the events after it.
     /// </summary>
-    public HttpError? Follow(HttpRequest request)
+    private HttpError? Follow(HttpRequest request)
     {
         HttpParameters parameters = request.Parameters;
         bool isResumed = request.LastEventId.Length > 0;
@@ -77,7 +93,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
 
     /// <summary>Reports how the handlers of all nodes have run for an event.</summary>
     /// <param name="isRetry">Failed handlers are retried first.</param>
-    public HttpError? FollowRuns(HttpRequest request, bool isRetry)
+    private HttpError? FollowRuns(HttpRequest request, bool isRetry)
     {
         TimeSpan wait = TimeSpan.Zero;
         Expectation? counts = null;
@@ -120,7 +136,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         return null;
     }
 
-    public HttpError? SendEvent(HttpRequest request)
+    private HttpError? SendEvent(HttpRequest request)
     {
         HttpParameters parameters = request.Parameters;
         Expectation? counts = null;
@@ -188,7 +204,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         return null;
     }
 
-    public HttpError? SendQuery(HttpRequest request)
+    private HttpError? SendQuery(HttpRequest request)
     {
         HttpParameters parameters = request.Parameters;
         bool wantsAcks = false;

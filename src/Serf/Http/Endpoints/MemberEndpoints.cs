@@ -26,7 +26,15 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
     public static HttpError Unknown(int status, ByteString name) =>
         new(status, $"no member is named '{name}'");
 
-    public HttpError? List(HttpRequest request)
+    public HttpRoute[] Routes() =>
+    [
+        new("GET /v1/members", HttpRight.Local, List),
+        new("GET /v1/members/*", HttpRight.Local, Show),
+        new("GET /v1/coordinates", HttpRight.Read, ListCoordinates),
+        new("GET /v1/targets", HttpRight.Monitor, ListTargets),
+    ];
+
+    private HttpError? List(HttpRequest request)
     {
         HttpParameters parameters = request.Parameters;
         TimeSpan wait = TimeSpan.Zero;
@@ -76,7 +84,7 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
         }
     }
 
-    public HttpError? Show(HttpRequest request)
+    private HttpError? Show(HttpRequest request)
     {
         HttpError? error = request.Parameters.Rest();
         if (error is not null || Find(agent, request.Name) is not { } member)
@@ -89,7 +97,7 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
     }
 
     /// <summary>The list that <c>http_sd_configs</c> of Prometheus reads.</summary>
-    public HttpError? ListTargets(HttpRequest request)
+    private HttpError? ListTargets(HttpRequest request)
     {
         int port = 0;
         HttpError? error = request.Parameters.Take("port", ushort.MaxValue, ref port);
@@ -135,7 +143,7 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
         return request.Reply(json.EndArray());
     }
 
-    public HttpError? ListCoordinates(HttpRequest request)
+    private HttpError? ListCoordinates(HttpRequest request)
     {
         if (request.Parameters.Rest() is { } error)
         {

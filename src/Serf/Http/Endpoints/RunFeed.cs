@@ -9,6 +9,7 @@ using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
 using Serf.Formats.Json;
+using Serf.Http.Metrics;
 using Serf.Jobs.Formats;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;

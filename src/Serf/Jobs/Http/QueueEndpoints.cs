@@ -21,7 +21,25 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
 
     private IJobQueues Jobs => agent.Jobs;
 
-    public HttpError? List(HttpRequest request)
+    public HttpRoute[] Routes() =>
+    [
+        new("GET /v1/queues", HttpRight.Read, List),
+        new("GET /v1/queues/*/jobs", HttpRight.Read, ListJobs),
+        new("GET /v1/queues/*/failed", HttpRight.Read, ListFailedIds),
+        new("GET /v1/jobs/*", HttpRight.Local, open.GuardJob(Show)),
+        new("POST /v1/jobs/*/retry", HttpRight.Token, Retry),
+        new("POST /v1/jobs/*/cancel", HttpRight.Local, open.GuardJob(Cancel)),
+        new("POST /v1/queues/*/retry", HttpRight.Token, RetryAll) { TakesBody = true },
+        new("POST /v1/queues/*/clear-failed", HttpRight.Token, ClearFailed) { TakesBody = true },
+        new("POST /v1/queues/*/create", HttpRight.Control, Create),
+        new("POST /v1/queues/*/clear", HttpRight.Control, Clear),
+        new("POST /v1/queues/*/delete", HttpRight.Control, Delete),
+        new("POST /v1/drain", HttpRight.Control, request => SetDraining(request, true)),
+        new("POST /v1/resume", HttpRight.Control, request => SetDraining(request, false)),
+        new("POST /v1/handlers/skip", HttpRight.Control, SkipHandler),
+    ];
+
+    private HttpError? List(HttpRequest request)
     {
         if (request.Parameters.Rest() is { } error)
         {
@@ -33,7 +51,7 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
         return request.Reply(json.EndArray().EndObject());
     }
 
-    public HttpError? ListJobs(HttpRequest request)
+    private HttpError? ListJobs(HttpRequest request)
     {
         int limit = UsualJobCount;
         string state = request.Parameters.Take("state").ToString();
@@ -54,21 +72,21 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
     }
 
     /// <summary>For a client that asks its user before it retries or clears them.</summary>
-    public HttpError? ListFailedIds(HttpRequest request) =>
+    private HttpError? ListFailedIds(HttpRequest request) =>
         request.Parameters.Rest() ?? ErrorOf(Queues(request).FindQueue(request.Name)) ?? request.Reply(
             BeginList(request).Key("ids"u8)
                 .Texts(Queues(request).FailedIds(request.Name, only: null).ConvertAll(static id => $"{id}"))
                 .EndObject());
 
-    public HttpError? Show(HttpRequest request) => request.Parameters.Rest()
+    private HttpError? Show(HttpRequest request) => request.Parameters.Rest()
         ?? ErrorOf(Queues(request).FindJob($"{request.Name}", out JobInfo? job, out JobEnd? end))
         ?? request.Reply(job is null ? QueueJson.Job(new(), end!) : QueueJson.Job(new(), request.Results.Permit(job)));
 
-    public HttpError? Retry(HttpRequest request) =>
+    private HttpError? Retry(HttpRequest request) =>
         EventEndpoints.TakeSignature(request.Parameters, out Signature? signature)
         ?? Change(request, (queues, done) => queues.Retry([new($"{request.Name}", signature?.Bytes.ToArray())], done));
 
-    public HttpError? RetryAll(HttpRequest request)
+    private HttpError? RetryAll(HttpRequest request)
     {
         if (ReadIds(request, out HashSet<EventId>? only) is { } mistake)
         {
@@ -91,16 +109,16 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
         };
     }
 
-    public HttpError? Cancel(HttpRequest request) => request.Parameters.Rest()
+    private HttpError? Cancel(HttpRequest request) => request.Parameters.Rest()
         ?? (Queues(request).FindJob($"{request.Name}", out JobInfo? job, out _) is null && NeedsControl(job)
             ? gate.CheckControl("a job that has not failed")
             : null)
         ?? Change(request, (queues, done) => queues.Cancel($"{request.Name}", done));
 
-    public HttpError? Create(HttpRequest request) =>
+    private HttpError? Create(HttpRequest request) =>
         Change(request, (queues, done) => queues.Create(request.Name, done));
 
-    public HttpError? Clear(HttpRequest request)
+    private HttpError? Clear(HttpRequest request)
     {
         string state = request.Parameters.Take("state").ToString();
         return QueueOperations.ErrorOfClearing(state) is { } mistake ? new HttpError(400, mistake) : Change(
@@ -109,18 +127,18 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
             static (json, result) => QueueJson.Cleared(json, result.Change));
     }
 
-    public HttpError? ClearFailed(HttpRequest request) => ReadIds(request, out HashSet<EventId>? only) ?? Change(
+    private HttpError? ClearFailed(HttpRequest request) => ReadIds(request, out HashSet<EventId>? only) ?? Change(
         request,
         (queues, done) => queues.ClearFailed(request.Name, done, only),
         static (json, result) => QueueJson.Cleared(json, result.Change));
 
-    public HttpError? Delete(HttpRequest request) =>
+    private HttpError? Delete(HttpRequest request) =>
         Change(request, (queues, done) => queues.Delete(request.Name, done));
 
-    public HttpError? SetDraining(HttpRequest request, bool isDraining) =>
+    private HttpError? SetDraining(HttpRequest request, bool isDraining) =>
         Change(request, (queues, done) => queues.SetDraining(isDraining, done), (json, _) => WriteNode(json));
 
-    public HttpError? SkipHandler(HttpRequest request)
+    private HttpError? SkipHandler(HttpRequest request)
     {
         string command = request.Parameters.Take("command").ToString();
         return request.Parameters.Rest() ?? ControlEndpoints.Missing(command.Length == 0, "command") ?? Change(

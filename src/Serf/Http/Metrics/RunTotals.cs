@@ -6,7 +6,7 @@ using System.Text;
 using System.Threading;
 using Serf.Cluster.Handlers;
 
-namespace Serf.Http.Endpoints;
+namespace Serf.Http.Metrics;
 
 /// <summary>The runs of one command since the start.</summary>
 /// <param name="Errors">The failures, except those of jobs that are tried again.</param>

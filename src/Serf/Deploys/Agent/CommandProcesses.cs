@@ -1,21 +1,24 @@
 using System;
 using System.Collections.Generic;
 using Serf.Agent.Files;
+using Serf.Agent.Handlers;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
-using Serf.Deploys.Agent;
 using Serf.Deploys.Runs;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
 
-namespace Serf.Agent.Handlers;
+namespace Serf.Deploys.Agent;
 
-// What the commands of `serf run` need beyond a handler's process.
-internal sealed partial class HandlerLoop : ICommandHost
+/// <summary>
+/// What the commands of <c>serf run</c> need beyond a handler's process. Handler thread, unless a member says
+/// otherwise.
+/// </summary>
+internal sealed class CommandProcesses(IHandlerObserver observer, HandlerInbox inbox) : ICommandHost, ILoopExtension
 {
     // The runner logs each command itself, and a metric for each would grow without limit.
     private static readonly ProcessRules _commandRules =
@@ -33,11 +36,23 @@ internal sealed partial class HandlerLoop : ICommandHost
     private DiskWorker? _syncThread;
     private FileSystemSync? _sync;
 
-    /// <summary>Null without an event store. Set before the thread starts.</summary>
-    public CommandDirectories? Directories { get; set; }
+    // Null without an event store.
+    private CommandDirectories? _directories;
 
-    /// <inheritdoc cref="HandlerRunner.UnblockCommands"/>
-    public void UnblockCommands()
+    bool ILoopExtension.HasProcesses => _guarded.Count > 0;
+
+    private HandlerLoop Loop { get => field!; set; }
+
+    /// <summary>Gives commands their working directories. Before the thread starts.</summary>
+    /// <inheritdoc cref="CommandDirectories.CleanUp" path="/param"/>
+    public void UseDirectory(string path, string nodeName, Action<EventId, string> onInterrupted)
+    {
+        _directories = new CommandDirectories(path, inbox.Post);
+        _directories.CleanUp(nodeName, onInterrupted);
+    }
+
+    /// <summary>Ends the programs with which commands wait for the stopping agent. Any thread.</summary>
+    public void Unblock() => inbox.Post(() =>
     {
         // systemctl first needs time to hand all its units to systemd, which finishes them without it.
         const int SightingCount = 3;
@@ -56,21 +71,55 @@ internal sealed partial class HandlerLoop : ICommandHost
         }
 
         _waiters = waiters;
+    });
+
+    /// <summary>A client has asked for a leave. No further command starts. Any thread.</summary>
+    /// <param name="isLeaving">Receives each command that is such a client, on the handler thread.</param>
+    public void Close(Action<EventId> isLeaving) => inbox.Post(() =>
+    {
+        Loop.Scheduler.Commands.IsClosed = true;
+        CommandsThatRun(AgentWaiters.IsLeave).ForEach(process => isLeaving(((CommandRun)process.Script).Event.Id));
+    });
+
+    HandlerScheduler ILoopExtension.NewScheduler(HandlerLoop loop, int queueDepthMax)
+    {
+        Loop = loop;
+        return DeployRules.NewScheduler(observer, loop, queueDepthMax, commandHost: this);
     }
 
-    /// <inheritdoc cref="HandlerRunner.CloseCommands"/>
-    public void CloseCommands(Action<EventId> isLeaving)
+    void ILoopExtension.OnEnded(HandlerProcess process)
     {
-        Scheduler.Commands.IsClosed = true;
-        CommandsThatRun(AgentWaiters.IsLeave).ForEach(process => isLeaving(((CommandRun)process.Script).Event.Id));
+        if (_guarded.Remove(process))
+        {
+            GuardCommands();
+        }
     }
+
+    void ILoopExtension.BeginDrain() => Loop.Scheduler.Commands.StopAll();
+
+    // The agent has not waited for them, after a second signal for example.
+    void ILoopExtension.KillProcesses()
+    {
+        foreach (HandlerProcess process in _guarded)
+        {
+            process.Kill();
+            process.Script.Complete(process.Invocation, RunOutcome.Interrupted);
+        }
+
+        _guarded.Clear();
+        _guard.Stop();
+    }
+
+    void ILoopExtension.Flush() => Loop.Scheduler.Records.Flush();
+
+    void ICommandHost.ReplaceWorkers() => Loop.ReplaceWorkers();
 
     void ICommandHost.Start(CommandRun run, HandlerInvocation invocation)
     {
-        _isRunning = true;
+        Loop.MarkRunning();
         string name = invocation.IsCheck ? CommandDirectories.OfCheck(invocation.Directory!) : invocation.Directory!;
         CommandDirectories.Record(name, process: 0, run.Command);
-        if (StartProcess(run, _commandRules, invocation) is { } process)
+        if (Loop.StartProcess(run, _commandRules, invocation) is { } process)
         {
             _guarded.Add(process);
             CommandDirectories.Record(name, process.Process, run.Command);
@@ -86,13 +135,13 @@ internal sealed partial class HandlerLoop : ICommandHost
 
     void IRunDirectories.MakeDirectory(EventId id, List<GrantedFile> files, Action<string, string?> onCompleted)
     {
-        if (Directories is null)
+        if (_directories is null)
         {
             onCompleted("", "this node has no event store");
         }
         else
         {
-            Directories.Make(id, files, onCompleted);
+            _directories.Make(id, files, onCompleted);
         }
     }
 
@@ -100,7 +149,7 @@ internal sealed partial class HandlerLoop : ICommandHost
     {
         if (path.Length > 0)
         {
-            Directories!.Remove(path);
+            _directories!.Remove(path);
         }
     }
 
@@ -112,12 +161,12 @@ internal sealed partial class HandlerLoop : ICommandHost
     {
         _syncThread ??= new DiskWorker("sync");
         _sync ??= new FileSystemSync(
-            Directories is null ? ["/"] : ["/", Directories.StorePath],
-            text => _inbox.Post(() => _observer.Report(LogLevel.Warn, text)));
+            _directories is null ? ["/"] : ["/", _directories.StorePath],
+            text => inbox.Post(() => observer.Report(LogLevel.Warn, text)));
         _syncThread.Run(() =>
         {
             string? error = _sync.Run();
-            _inbox.Post(() => onSynced(error));
+            inbox.Post(() => onSynced(error));
         });
     }
 
@@ -141,27 +190,6 @@ internal sealed partial class HandlerLoop : ICommandHost
     private static List<int> ProgramsOf(HandlerProcess command, Predicate<List<string>> isProgram) =>
         command.Process > 0 ? ProcessTable.FindInSession(command.Process, isProgram) : [];
 
-    private void Unguard(HandlerProcess process)
-    {
-        if (_guarded.Remove(process))
-        {
-            GuardCommands();
-        }
-    }
-
     private void GuardCommands() => _guard.Watch(
         _guarded.FindAll(static process => process.Process > 0).ConvertAll(static process => process.Process));
-
-    // The agent has not waited for them, after a second signal for example.
-    private void KillCommands()
-    {
-        foreach (HandlerProcess process in _guarded)
-        {
-            process.Kill();
-            process.Script.Complete(process.Invocation, RunOutcome.Interrupted);
-        }
-
-        _guarded.Clear();
-        _guard.Stop();
-    }
 }

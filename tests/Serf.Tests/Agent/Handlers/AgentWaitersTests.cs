@@ -1,7 +1,9 @@
+using Serf.Agent.Handlers;
 using Serf.Deploys.Agent;
+using Serf.Tests.Deploys;
 using Xunit;
 
-namespace Serf.Tests.Deploys;
+namespace Serf.Tests.Agent.Handlers;
 
 public sealed class AgentWaitersTests
 {

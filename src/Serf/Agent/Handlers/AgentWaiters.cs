@@ -4,7 +4,7 @@ using System.IO;
 using Serf.Linux.Interop;
 using Serf.Primitives.Text;
 
-namespace Serf.Deploys.Agent;
+namespace Serf.Agent.Handlers;
 
 /// <summary>
 /// Recognises the programs that wait for the end of the agent. If a command runs one, and the agent waits for the
