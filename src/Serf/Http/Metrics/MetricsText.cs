@@ -30,11 +30,7 @@ internal sealed class MetricsText
             _text.Append(before).Append(name).Append("=\"");
             foreach (char unit in text)
             {
-                // The format has no escape for other control characters. Their value becomes text: \x1b.
-                _ = unit is '\\' or '"' ? _text.Append('\\').Append(unit)
-                    : unit == '\n' ? _text.Append("\\n")
-                    : unit == '\t' || !char.IsControl(unit) ? _text.Append(unit)
-                    : _text.Append(CultureInfo.InvariantCulture, $"\\\\x{(int)unit:x2}");
+                AppendEscaped(unit);
             }
 
             _text.Append('"');
@@ -43,5 +39,26 @@ internal sealed class MetricsText
 
         _text.Append(labels.IsEmpty ? " " : "} ");
         _text.Append(CultureInfo.InvariantCulture, $"{value}\n");
+    }
+
+    private void AppendEscaped(char unit)
+    {
+        if (unit is '\\' or '"')
+        {
+            _text.Append('\\').Append(unit);
+        }
+        else if (unit == '\n')
+        {
+            _text.Append("\\n");
+        }
+        else if (unit == '\t' || !char.IsControl(unit))
+        {
+            _text.Append(unit);
+        }
+        else
+        {
+            // The format has no escape for other control characters. Their value becomes text: \x1b.
+            _text.Append(CultureInfo.InvariantCulture, $"\\\\x{(int)unit:x2}");
+        }
     }
 }
