@@ -349,7 +349,7 @@ internal sealed class UserEvent : SerfEvent
         return recorded;
     }
 
-    /// <summary>Only <see cref="Handlers.KeptRuns"/> decides this, before the run is recorded.</summary>
+    /// <summary>Only the <see cref="Handlers.IRunRules"/> decide this, before the run is recorded.</summary>
     public void OweReturn() => OwesReturn = true;
 
     public override string ToString() => "user-event: " + Name;

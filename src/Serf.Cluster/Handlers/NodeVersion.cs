@@ -16,8 +16,8 @@ internal enum VersionState : byte
 }
 
 /// <summary>
-/// What a node, or one of its handlers, has of a kept name, and how that changes. <see cref="VersionRules"/> decides
-/// by it, and the node's tags show it. A deploy stores it as a <see cref="RecordedRun"/>, and a handler in its
+/// What a node, or one of its handlers, has of a kept name, and how that changes. The rules for versions decide
+/// by it, and the node's tags show it. A deploy stores it in the record of its run, and a handler in its
 /// <see cref="KeptProgress"/>.
 /// </summary>
 /// <param name="Serial">The latest rollout that has reached the node; 0 for none.</param>
@@ -32,7 +32,7 @@ internal sealed record NodeVersion(VersionState State, ulong Serial, ulong? Cont
     /// <summary>The content of a deploy that has failed; otherwise null.</summary>
     public ulong? FailedContent { get; init; }
 
-    /// <inheritdoc cref="RunRecord.HasFailedCheck"/>
+    /// <summary>The program has succeeded, and only its check has failed.</summary>
     public bool HasFailedCheck { get; init; }
 
     /// <summary>The restart or the reboot that has come only after the timeout of a deploy.</summary>

@@ -87,7 +87,7 @@ internal sealed class CatchUpRequest(KeptEntry entry, KeptFetch fetch)
     /// Goes on with the tries of earlier agents. A person who restarts the agent wants another try at once. But if that
     /// is followed by a restart too, the run itself may cause them, and the node must not restart without a pause.
     /// </summary>
-    /// <param name="restartCount">See <see cref="Handlers.Records.RunRecord.RestartCount"/>.</param>
+    /// <param name="restartCount">See <see cref="Records.RunRecord.RestartCount"/>.</param>
     public void TakeRestarts(int restartCount, Instant now)
     {
         if (restartCount > 1)

@@ -244,7 +244,7 @@ internal sealed class JobClassifier(
         }
     }
 
-    /// <inheritdoc cref="Signing.SignatureGate.LacksQueue"/>
+    /// <inheritdoc cref="Cluster.Signing.SignatureGate.LacksQueue"/>
     public bool LacksQueue(UserEvent userEvent) => userEvent is { IsOwn: false, Origin.Class: EventClass.Job }
         && (table.Find(userEvent.Name) is not { } queue || !IsJob(queue, userEvent.LamportTime, isOwn: false));
 

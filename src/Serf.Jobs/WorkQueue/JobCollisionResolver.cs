@@ -8,8 +8,8 @@ namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// Equal jobs that several senders sent with the same Lamport time share one ID, and all senders but one
-/// resend their job (<see cref="Events.EventCollisionResolver"/>). By then each sender may have given out the first
-/// ID. A resending node therefore holds back its new job while any node has the first ID. If the first ID has
+/// resend their job (<see cref="Cluster.Events.EventCollisionResolver"/>). By then each sender may have given out the
+/// first ID. A resending node therefore holds back its new job while any node has the first ID. If the first ID has
 /// succeeded once for each sender, the new job is considered done too.
 /// </summary>
 /// <param name="finish">Ends a job for all nodes.</param>

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Serf.Deploys.Tests.Rollouts;
 
-/// <summary>The records of a node, and the body of their file. <see cref="StateFileTests"/> damage the file.</summary>
+/// <summary>The records of a node, and the body of their file. <c>StateFileTests</c> damage the file.</summary>
 public sealed class RecordTableTests
 {
     private static readonly HealthWait _health = new("curl localhost", NodeReturn.Reboot, TimeSpan.FromMinutes(10));

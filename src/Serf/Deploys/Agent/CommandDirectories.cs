@@ -82,7 +82,7 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
         }
     }
 
-    /// <inheritdoc cref="Cluster.Handlers.ICommandHost.MakeDirectory"/>
+    /// <inheritdoc cref="Cluster.Handlers.IRunDirectories.MakeDirectory"/>
     public void Make(EventId id, List<GrantedFile> files, Action<string, string?> onCompleted)
     {
         string directory = $"{path}/{id}";

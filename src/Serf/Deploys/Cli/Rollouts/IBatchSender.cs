@@ -6,7 +6,7 @@ using Serf.Rollouts;
 namespace Serf.Deploys.Cli.Rollouts;
 
 /// <summary>Does the steps of a rollout that send an event or a query, and prints the results.</summary>
-/// <remarks>All methods throw <see cref="Client.RpcClientException"/> when the connection ends.</remarks>
+/// <remarks>All methods throw <see cref="Serf.Cli.Client.RpcClientException"/> when the connection ends.</remarks>
 internal interface IBatchSender
 {
     /// <summary>What is sent, with the sizes and times that follow from it. The flags add the rest.</summary>
