@@ -17,7 +17,7 @@ internal sealed class SourceFile
         CodeLines = Code.Split('\n');
     }
 
-    /// <summary>Relative to the repository, with slashes: src/Serf.Core/Wire/Crc32.cs.</summary>
+    /// <summary>Relative to the repository, with slashes: src/Serf.Gossip/Wire/Codec/WireCodec.cs.</summary>
     public string Path { get; }
 
     public string Text { get; }
@@ -28,6 +28,12 @@ internal sealed class SourceFile
     public string Code { get; }
 
     public string[] CodeLines { get; }
+
+    /// <summary>The directory below src or tests: Serf.Gossip.</summary>
+    public string Project => Path.Split('/')[1];
+
+    /// <summary>The directories below the project's: Wire, Codec.</summary>
+    public string[] Directories => Path.Split('/')[2..^1];
 
     /// <summary>Whether the file belongs to a package for .NET programs, and not to the executable.</summary>
     public bool IsOfLibrary => Path.StartsWith("src/Serf.Native.", StringComparison.Ordinal);

@@ -1,5 +1,7 @@
 using System;
+using System.Collections.Generic;
 using System.IO;
+using System.Linq;
 using Serf.Fuzz.Engine;
 using Xunit;
 
@@ -33,4 +35,19 @@ public sealed class CanaryTests : IDisposable
 
         Assert.True(isFound);
     }
+
+    [Fact]
+    [Trait("Category", "Long")]
+    public void Every_assembly_of_the_program_is_instrumented()
+    {
+        Instrumenter.Write(_folder);
+
+        Assert.Equal(
+            AssembliesIn(AppContext.BaseDirectory).Where(name => name != "Serf.Fuzz.Tests.dll"), AssembliesIn(_folder));
+    }
+
+    private static IEnumerable<string> AssembliesIn(string folder) => new DirectoryInfo(folder).GetFiles("*.dll")
+        .Select(file => file.Name)
+        .Where(name => name.StartsWith("Serf.", StringComparison.OrdinalIgnoreCase))
+        .Order(StringComparer.Ordinal);
 }

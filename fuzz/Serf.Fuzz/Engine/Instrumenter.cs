@@ -25,7 +25,8 @@ internal sealed class Instrumenter
 
     private const int WordSizeMax = 32;
 
-    private static readonly string[] _assemblies = ["Serf.Core", "serf", "Serf.Fuzz"];
+    private static readonly string[] _assemblies =
+        ["Serf.Gossip", "Serf.Cluster", "Serf.Jobs", "Serf.Deploys", "Serf.Once", "Serf.Core", "serf", "Serf.Fuzz"];
 
     private readonly HashSet<string> _words = [];
     private readonly List<string> _blocks = [];

@@ -167,7 +167,7 @@ public sealed partial class PackagingTests : BlackboxTest
         string[] listed = [.. Components().Split('\n', StringSplitOptions.RemoveEmptyEntries)];
         string[] names = [.. listed.Select(line => line.Split(' ')[0])];
         string licenses = Licenses();
-        IEnumerable<string> referenced = ((string[])["Serf", "Serf.Core"])
+        IEnumerable<string> referenced = ((string[])["Serf", "Serf.Gossip"])
             .Select(project => XDocument.Load(Path.Combine(_repository, "src", project, project + ".csproj")))
             .SelectMany(project => project.Descendants("PackageReference"))
             .Where(reference => reference.Attribute("PrivateAssets") is null)

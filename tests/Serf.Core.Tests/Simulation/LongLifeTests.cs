@@ -4,6 +4,7 @@ using System.Linq;
 using System.Reflection;
 using Serf.Cluster;
 using Serf.Cluster.Members;
+using Serf.Fixtures;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Nodes;
 using Xunit;
@@ -55,6 +56,7 @@ public sealed class LongLifeTests(ITestOutputHelper output)
     {
         const BindingFlags Own =
             BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
+        Assembly[] core = [.. CoreProjects.Names.Select(Assembly.Load)];
         Dictionary<string, long> counts = [];
         HashSet<object> seen = new(ReferenceEqualityComparer.Instance);
         Queue<(object? Item, string Holder)> open = new([(node, "")]);
@@ -75,7 +77,7 @@ public sealed class LongLifeTests(ITestOutputHelper output)
                 array.Cast<object?>().ToList().ForEach(element => open.Enqueue((element, holder)));
             }
 
-            bool isOurs = type.Assembly == typeof(SerfNode).Assembly && !type.IsValueType;
+            bool isOurs = core.Contains(type.Assembly) && !type.IsValueType;
             for (Type? level = type; level is not null; level = level.BaseType)
             {
                 foreach (FieldInfo member in level.GetFields(Own))

@@ -4,7 +4,7 @@ using System.Linq;
 using System.Reflection;
 using System.Reflection.Metadata;
 using System.Reflection.PortableExecutable;
-using Serf.Primitives;
+using Serf.Fixtures;
 using Xunit;
 
 namespace Serf.Core.Tests.Tidy;
@@ -27,10 +27,13 @@ public sealed class CoreReferenceTests
         "System.Security.Cryptography.RandomNumberGenerator",
     ];
 
-    [Fact]
-    public void The_core_references_no_clock_no_socket_no_file_and_no_task()
+    public static TheoryData<string> Projects() => [.. CoreProjects.Names];
+
+    [Theory]
+    [MemberData(nameof(Projects))]
+    public void The_core_references_no_clock_no_socket_no_file_and_no_task(string project)
     {
-        Assert.DoesNotContain(TypesReferencedBy(typeof(Instant).Assembly), name => IsForbidden(name));
+        Assert.DoesNotContain(TypesReferencedBy(Assembly.Load(project)), name => IsForbidden(name));
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.IO;
 using System.Linq;
 using System.Text.RegularExpressions;
 using Serf.Fixtures;
@@ -7,22 +8,31 @@ using Xunit;
 
 namespace Serf.Core.Tests.Tidy;
 
-/// <summary>Code may use the directories that come before its own, as docs/architecture.md lists them.</summary>
+/// <summary>
+/// The order of directories inside a project, which the compiler cannot check. Code may use the directories that come
+/// before its own. A file directly in the project connects them, and may use all.
+/// </summary>
 public sealed partial class LayeringTests
 {
-    private static readonly string[] _layers =
+    private static readonly string[] _gossip = ["Primitives", "Coordinates", "Wire", "Swim"];
+
+    private static readonly string[] _cluster =
     [
-        "Primitives", "Coordinates", "Wire", "Swim", "Cluster", "Rpc", "Rollouts", "Hosts", "Platform", "Linux", "Net", "Host",
-        "Agent", "Cli",
+        "Persistence", "History", "Signing", "Members", "Delivery", "Gossip", "Snapshot", "Store", "Events", "PushPull",
+        "Queries", "Keys", "Reconnect", "Operations", "Files", "Handlers", "Results",
     ];
 
-    private static readonly string[] _clusterLayers =
+    private static readonly string[] _platform = ["Platform", "Linux", "Net", "Host"];
+
+    /// <summary>The program's other directories come after its platform, and may use each other.</summary>
+    private static readonly string[] _program =
     [
-        "Persistence", "History", "Signing", "Members", "Delivery", "Gossip", "Snapshot", "Store", "Events", "PushPull", "Queries", "Keys",
-        "Reconnect", "Operations", "Files", "Handlers", "WorkQueue", "Turns", "Kept", "Once", "Health", "Results",
+        .. _platform,
+        .. new DirectoryInfo(Path.Combine(SourceFile.RepositoryRoot, "src/Serf")).GetDirectories()
+            .Select(directory => directory.Name).Except(_platform),
     ];
 
-    /// <summary>The references inside Cluster that go against the order.</summary>
+    /// <summary>The references inside Serf.Cluster that go against the order.</summary>
     private static readonly string[] _exceptions =
     [
         // A change of a member is delivered and gossiped at once, and both need the member list.
@@ -37,59 +47,55 @@ public sealed partial class LayeringTests
     [Fact]
     [Trait("Category", "Long")]
     public void No_directory_uses_a_later_one() => Assert.Equal(
-        _exceptions.Order(StringComparer.Ordinal),
-        SourceFile.Under("src").Where(file => !file.IsOfLibrary).SelectMany(Violations).Order(StringComparer.Ordinal));
+        string.Join('\n', _exceptions.Order(StringComparer.Ordinal)),
+        string.Join('\n', SourceFile.Under("src").SelectMany(Violations).Order(StringComparer.Ordinal)));
 
     [Theory]
-    [InlineData("src/Serf.Core/Wire/A.cs", "using Serf.Primitives;", 0)]
-    [InlineData("src/Serf.Core/Wire/A.cs", "using Serf.Swim;", 1)]
-    [InlineData("src/Serf.Core/Wire/A.cs", "using Serf.Coordinates;", 1)]
-    [InlineData("src/Serf.Core/Coordinates/A.cs", "using Serf.Wire.Codec;", 1)]
-    [InlineData("src/Serf.Core/Rpc/A.cs", "using Serf.Agent;", 1)]
-    [InlineData("src/Serf.Core/Rpc/A.cs", "using Serf.Coordinates;\nusing Serf.Cluster.Once;", 0)]
-    [InlineData("src/Serf.Core/Swim/A.cs", "int a = Serf.Cluster.SerfOptions.B;", 1)]
-    [InlineData("src/Serf.Core/Swim/A.cs", "/// <see cref=\"Serf.Cluster.SerfNode\"/>", 0)]
-    [InlineData("src/Serf.Core/Other/A.cs", "", 1)]
-    [InlineData("src/Serf.Core/Cluster/A.cs", "using Serf.Cluster.Once;", 0)]
-    [InlineData("src/Serf.Core/Cluster/Once/A.cs", "using Serf.Cluster.Store.Format;", 0)]
-    [InlineData("src/Serf.Core/Cluster/Store/Format/A.cs", "using Serf.Cluster.Once;", 1)]
-    [InlineData("src/Serf.Core/Cluster/Other/A.cs", "", 1)]
+    [InlineData("src/Serf.Gossip/Wire/A.cs", "using Serf.Primitives;", 0)]
+    [InlineData("src/Serf.Gossip/Wire/A.cs", "using Serf.Swim;", 1)]
+    [InlineData("src/Serf.Gossip/Wire/A.cs", "using Serf.Coordinates;", 1)]
+    [InlineData("src/Serf.Gossip/Wire/A.cs", "int a = Serf.Swim.SwimOptions.B;", 1)]
+    [InlineData("src/Serf.Gossip/Wire/A.cs", "/// <see cref=\"Serf.Swim.SwimNode\"/>", 0)]
+    [InlineData("src/Serf.Gossip/Coordinates/A.cs", "using Serf.Wire.Codec;", 1)]
+    [InlineData("src/Serf.Gossip/Other/A.cs", "", 1)]
+    [InlineData("src/Serf.Cluster/A.cs", "using Serf.Cluster.Handlers;", 0)]
+    [InlineData("src/Serf.Cluster/Handlers/A.cs", "using Serf.Cluster.Store.Format;", 0)]
+    [InlineData("src/Serf.Cluster/Store/Format/A.cs", "using Serf.Cluster.Handlers;", 1)]
+    [InlineData("src/Serf.Cluster/Other/A.cs", "", 1)]
     [InlineData("src/Serf/Net/A.cs", "using Serf.Rpc;\nusing Serf.Linux.Interop;", 0)]
     [InlineData("src/Serf/Net/A.cs", "using Serf.Host;", 1)]
-    [InlineData("src/Serf/Agent/Api/A.cs", "using Serf.Cli;", 1)]
+    [InlineData("src/Serf/Host/A.cs", "using Serf.Agent;", 1)]
+    [InlineData("src/Serf.Portable/Linux/A.cs", "using Serf.Cli;", 1)]
+    [InlineData("src/Serf/Agent/Api/A.cs", "using Serf.Cli;", 0)]
     [InlineData("src/Serf/Program.cs", "using Serf.Cli;", 0)]
     public void A_reference_against_the_order_is_found(string path, string text, int violations)
     {
         Assert.Equal(violations, Violations(new SourceFile(path, text)).Count());
     }
 
-    private static IEnumerable<string> Violations(SourceFile file)
+    private static IEnumerable<string> Violations(SourceFile file) => (file.Project, file.Directories) switch
     {
-        string[] directories = file.Path.Split('/')[2..^1];
-        string[][] used = [.. Reference().Matches(file.Code).Select(match => match.Value.Split('.')[1..])];
-        IEnumerable<string> violations = Violations(file, _layers, directories, used);
-        return directories is ["Cluster", .. string[] inner]
-            ? violations.Concat(Violations(file, _clusterLayers, inner, [.. used.Where(IsCluster).Select(name => name[1..])]))
-            : violations;
-    }
+        ("Serf.Gossip", [string own, ..]) => Violations(file, own, "Serf", _gossip),
+        ("Serf.Cluster", [string own, ..]) => Violations(file, own, "Serf.Cluster", _cluster),
+        ("Serf" or "Serf.Portable", [string own, ..]) when _platform.Contains(own) =>
+            Violations(file, own, "Serf", _program),
+        _ => [],
+    };
 
-    private static bool IsCluster(string[] name) => name is ["Cluster", _, ..];
-
-    // A file directly in the parent directory connects the layers, and may use all of them.
-    private static IEnumerable<string> Violations(SourceFile file, string[] layers, string[] directories, string[][] used)
+    private static IEnumerable<string> Violations(SourceFile file, string own, string rootNamespace, string[] layers)
     {
-        if (directories is not [string own, ..])
+        int rank = Array.IndexOf(layers, own);
+        if (rank < 0)
         {
-            return [];
+            return [$"{own} has no place in the order"];
         }
 
-        int rank = Array.IndexOf(layers, own);
-        string name = System.IO.Path.GetFileNameWithoutExtension(file.Path);
-        return rank < 0
-            ? [$"{own} has no place in the order"]
-            : used.Select(other => other[0]).Distinct()
-                .Where(other => Array.IndexOf(layers, other) > rank || (own, other) is ("Wire", "Coordinates"))
-                .Select(other => $"{own}/{name} uses {other}");
+        return Reference().Matches(file.Code)
+            .Where(match => match.Value.StartsWith(rootNamespace + '.', StringComparison.Ordinal))
+            .Select(match => match.Value[(rootNamespace.Length + 1)..].Split('.')[0])
+            .Distinct()
+            .Where(other => Array.IndexOf(layers, other) > rank || (own, other) is ("Wire", "Coordinates"))
+            .Select(other => $"{own}/{Path.GetFileNameWithoutExtension(file.Path)} uses {other}");
     }
 
     [GeneratedRegex(@"\bSerf(?:\.[A-Z]\w*)+")]

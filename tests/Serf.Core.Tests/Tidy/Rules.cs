@@ -17,6 +17,13 @@ internal static partial class Rules
     /// <summary>Files that may hold fields of one object.</summary>
     public const int StateFileCountMax = 3;
 
+    /// <summary>The directories whose code runs for each packet or event.</summary>
+    public static readonly string[] PathOfPackets =
+    [
+        "src/Serf.Gossip/Wire/", "src/Serf.Gossip/Swim/", "src/Serf.Cluster/Gossip/", "src/Serf.Cluster/Events/",
+        "src/Serf.Cluster/Delivery/", "src/Serf.Cluster/Store/Pipeline/", "src/Serf/Host/", "src/Serf/Net/Sockets/",
+    ];
+
     public static IEnumerable<string> LongLines(SourceFile file)
     {
         return ByLine(file.Lines, file, line => line.Length > LineWidthMax ? $"{line.Length} columns" : null);
@@ -59,7 +66,8 @@ internal static partial class Rules
     /// <summary>LINQ allocates, and the path of packets and events must not.</summary>
     public static IEnumerable<string> LinqForPackets(SourceFile file)
     {
-        return PathOfPackets().IsMatch(file.Path) ? ByLine(file.CodeLines, file, line => MatchIn(Linq(), line)) : [];
+        bool isOnPath = PathOfPackets.Any(path => file.Path.StartsWith(path, StringComparison.Ordinal));
+        return isOnPath ? ByLine(file.CodeLines, file, line => MatchIn(Linq(), line)) : [];
     }
 
     /// <summary>A discarded condition, or a conditional that assigns a variable to itself, is an <c>if</c>.</summary>
@@ -68,10 +76,10 @@ internal static partial class Rules
         return ByLine(file.CodeLines, file, line => MatchIn(HiddenDecision(), line));
     }
 
-    /// <summary>The namespace is the directory, with Serf or Serf.Native in place of the project.</summary>
+    /// <summary>The namespace is the directory, below the root namespace of the project.</summary>
     public static IEnumerable<string> ScopedNamespaces(SourceFile file)
     {
-        string expected = string.Join('.', file.Path.Split('/')[2..^1].Prepend(file.IsOfLibrary ? "Serf.Native" : "Serf"));
+        string expected = string.Join('.', file.Directories.Prepend(RootNamespaceOf(file)));
         Match match = Namespace().Match(file.Code);
         return match.Success && match.Groups[1].Value == expected
             ? []
@@ -115,6 +123,16 @@ internal static partial class Rules
             .Where(file => !(file.IsOfLibrary && file.Code.Contains("\npublic ", StringComparison.Ordinal)))
             .Where(file => !NamesOf(file).Any(name => users[name].Count > 1))
             .Select(file => $"{file.Path}:1: nothing uses what it declares");
+    }
+
+    private static string RootNamespaceOf(SourceFile file)
+    {
+        if (file.IsOfLibrary)
+        {
+            return "Serf.Native";
+        }
+
+        return file.Project is "Serf.Gossip" or "Serf.Core" or "Serf.Portable" ? "Serf" : file.Project;
     }
 
     private static IEnumerable<string> NamesOf(SourceFile file)
@@ -163,10 +181,6 @@ internal static partial class Rules
 
     [GeneratedRegex(@"\bSystem\.Linq\b")]
     private static partial Regex Linq();
-
-    [GeneratedRegex(
-        @"^src/(Serf\.Core/(Wire|Swim|Cluster/(Gossip|Events|Delivery|Store/Pipeline))|Serf/(Host|Net/Sockets))/")]
-    private static partial Regex PathOfPackets();
 
     [GeneratedRegex(@"^namespace\s+([\w.]+)\s*;", RegexOptions.Multiline)]
     private static partial Regex Namespace();

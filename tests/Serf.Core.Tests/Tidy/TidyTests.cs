@@ -13,8 +13,6 @@ namespace Serf.Core.Tests.Tidy;
 /// </summary>
 public sealed class TidyTests
 {
-    private static readonly string[] _shippedProjects = ["src/Serf/Serf.csproj", "src/Serf.Core/Serf.Core.csproj"];
-
     private static readonly IReadOnlyList<SourceFile> _sources = SourceFile.Under("src");
 
     /// <summary>The files of this directory spell the words they look for.</summary>
@@ -27,7 +25,7 @@ public sealed class TidyTests
     public void The_sources_are_found()
     {
         Assert.Contains(_sources, file => file.Path == "src/Serf/Program.cs");
-        Assert.Contains(_sources, file => file.Path == "src/Serf.Core/Primitives/Instant.cs");
+        Assert.Contains(_sources, file => file.Path == "src/Serf.Gossip/Primitives/Instant.cs");
     }
 
     [Fact]
@@ -41,12 +39,12 @@ public sealed class TidyTests
 
     // Gates are about a peer. A node that asked for its own release would carry imitations of earlier ones.
     [Theory]
-    [InlineData("AnnouncedRelease", "Cluster/Operations/LocalTags.cs Cluster/SerfOptions.cs")]
-    [InlineData("ProgramRelease.Current", "Cluster/SerfOptions.cs")]
+    [InlineData("AnnouncedRelease", "Operations/LocalTags.cs SerfOptions.cs")]
+    [InlineData("ProgramRelease.Current", "SerfOptions.cs")]
     public void The_core_uses_its_own_release_only_for_its_metadata(string name, string users) => Assert.Equal(
-        users.Split(' ').Select(user => "src/Serf.Core/" + user),
+        users.Split(' ').Select(user => "src/Serf.Cluster/" + user),
         _sources
-            .Where(file => file.Path.StartsWith("src/Serf.Core/", StringComparison.Ordinal))
+            .Where(file => CoreProjects.Names.Contains(file.Project))
             .Where(file => file.Code.Contains(name, StringComparison.Ordinal))
             .Select(file => file.Path));
 
@@ -74,13 +72,17 @@ public sealed class TidyTests
     [Fact]
     public void Packets_and_events_pass_no_linq() => AssertTidy(_sources.SelectMany(Rules.LinqForPackets));
 
+    [Fact]
+    public void The_directories_of_packets_and_events_exist() => Assert.All(
+        Rules.PathOfPackets, path => Assert.True(Directory.Exists(Path.Combine(SourceFile.RepositoryRoot, path)), path));
+
     [Theory]
-    [InlineData("Wire/A.cs", 1)]
-    [InlineData("Cluster/Store/Pipeline/A.cs", 1)]
-    [InlineData("Cluster/Once/A.cs", 0)]
+    [InlineData("src/Serf.Gossip/Wire/A.cs", 1)]
+    [InlineData("src/Serf.Cluster/Store/Pipeline/A.cs", 1)]
+    [InlineData("src/Serf.Once/A.cs", 0)]
     public void Linq_is_found_on_the_path_of_packets_and_events(string path, int complaints)
     {
-        Assert.Equal(complaints, Rules.LinqForPackets(Core(path, "using System.Linq;")).Count());
+        Assert.Equal(complaints, Rules.LinqForPackets(new SourceFile(path, "using System.Linq;")).Count());
     }
 
     [Fact]
@@ -123,8 +125,8 @@ public sealed class TidyTests
     [Fact]
     public void The_program_depends_on_the_base_library_and_three_packages()
     {
-        string[] packages = _shippedProjects
-            .SelectMany(path => XDocument.Load(Path.Combine(SourceFile.RepositoryRoot, path))
+        string[] packages = CoreProjects.Names.Append("Serf")
+            .SelectMany(name => XDocument.Load(Path.Combine(SourceFile.RepositoryRoot, $"src/{name}/{name}.csproj"))
                 .Descendants("PackageReference"))
             .Where(package => (string?)package.Attribute("PrivateAssets") != "all")
             .Select(package => (string)package.Attribute("Include")!)
@@ -138,7 +140,7 @@ public sealed class TidyTests
     {
         Assert.Empty(Rules.LongLines(Core("Wire/A.cs", new string('x', 120))));
         Assert.Equal(
-            ["src/Serf.Core/Wire/A.cs:2: 121 columns"], Rules.LongLines(Core("Wire/A.cs", "\n" + new string('x', 121))));
+            ["src/Serf.Gossip/Wire/A.cs:2: 121 columns"], Rules.LongLines(Core("Wire/A.cs", "\n" + new string('x', 121))));
     }
 
     [Theory]
@@ -192,11 +194,12 @@ public sealed class TidyTests
     }
 
     [Theory]
-    [InlineData("src/Serf.Core/Wire/A.cs", "namespace Serf.Wire;", 0)]
-    [InlineData("src/Serf.Core/Wire/A.cs", "namespace Serf.Swim;", 1)]
-    [InlineData("src/Serf.Core/Wire/A.cs", "namespace Serf.Wire\n{\n}", 1)]
-    [InlineData("src/Serf.Core/Cluster/Once/A.cs", "namespace Serf.Cluster.Once;", 0)]
-    [InlineData("src/Serf.Core/Cluster/Once/A.cs", "namespace Serf.Cluster;", 1)]
+    [InlineData("src/Serf.Gossip/Wire/A.cs", "namespace Serf.Wire;", 0)]
+    [InlineData("src/Serf.Gossip/Wire/A.cs", "namespace Serf.Swim;", 1)]
+    [InlineData("src/Serf.Gossip/Wire/A.cs", "namespace Serf.Wire\n{\n}", 1)]
+    [InlineData("src/Serf.Jobs/WorkQueue/A.cs", "namespace Serf.Jobs.WorkQueue;", 0)]
+    [InlineData("src/Serf.Jobs/WorkQueue/A.cs", "namespace Serf.Jobs;", 1)]
+    [InlineData("src/Serf.Jobs/WorkQueue/A.cs", "namespace Serf.WorkQueue;", 1)]
     [InlineData("src/Serf/Agent/Handlers/A.cs", "namespace Serf.Agent.Handlers;", 0)]
     [InlineData("src/Serf/Program.cs", "namespace Serf;", 0)]
     public void A_wrong_namespace_is_found(string path, string text, int complaints)
@@ -227,7 +230,7 @@ public sealed class TidyTests
         SourceFile program = Core("Program.cs", "static class P { private static int Main(string[] a) { new User(); } }");
 
         Assert.Equal(
-            ["src/Serf.Core/Wire/Dead.cs:1: nothing uses what it declares"],
+            ["src/Serf.Gossip/Wire/Dead.cs:1: nothing uses what it declares"],
             Rules.DeadFiles([used, dead, extended, user, program]));
     }
 
@@ -250,7 +253,7 @@ public sealed class TidyTests
             .Select(element => string.Join(' ', element.Attributes().Select(attribute => attribute.Value))));
     }
 
-    private static SourceFile Core(string path, string text) => new($"src/Serf.Core/{path}", text);
+    private static SourceFile Core(string path, string text) => new($"src/Serf.Gossip/{path}", text);
 
     private static void AssertTidy(IEnumerable<string> complaints)
     {

@@ -7,25 +7,53 @@ using Xunit;
 
 namespace Serf.Tests.Agent.Handlers;
 
-/// <summary>Alone, because it counts what the whole process holds.</summary>
-[CollectionDefinition(nameof(HandlerSoakTests), DisableParallelization = true)]
-public sealed class HandlerSoak;
-
-[Collection(nameof(HandlerSoakTests))]
+/// <summary>
+/// Descriptors and children belong to a whole process, where earlier tests may have left threads that still open pipes.
+/// So the test starts a process of its own, which runs nothing else.
+/// </summary>
 public sealed class HandlerSoakTests(ITestOutputHelper output)
 {
     private const int RunCount = 10_000;
     private const int HandlerCount = 4;
+    private const string AloneVariable = "SERF_SOAK_ALONE";
 
     [Fact]
     [Trait("Category", "Long")]
     public void Ten_thousand_runs_leave_no_descriptor_no_zombie_and_little_garbage()
     {
-        // Memory and processes of earlier tests may disappear meanwhile. Nothing new may appear.
-        GC.Collect();
-        GC.WaitForPendingFinalizers();
+        if (Environment.GetEnvironmentVariable(AloneVariable) is null)
+        {
+            RunAlone(nameof(Ten_thousand_runs_leave_no_descriptor_no_zombie_and_little_garbage));
+        }
+        else
+        {
+            Soak();
+        }
+    }
+
+    private void RunAlone(string method)
+    {
+        ProcessStartInfo start = new(
+            Path.Combine(AppContext.BaseDirectory, "Serf.Tests"),
+            ["-noLogo", "-noColor", "-noAutoReporters", "-showLiveOutput", "-method", $"{GetType().FullName}.{method}"])
+        {
+            Environment = { [AloneVariable] = "1" },
+            RedirectStandardOutput = true,
+        };
+        using Process process = Process.Start(start)!;
+        string report = process.StandardOutput.ReadToEnd();
+        process.WaitForExit();
+
+        output.WriteLine(report);
+        Assert.Equal(0, process.ExitCode);
+
+        // The runner also succeeds if it has found no test.
+        Assert.Contains("bytes allocated per run", report, StringComparison.Ordinal);
+    }
+
+    private void Soak()
+    {
         List<string> descriptorsBefore = Descriptors();
-        HashSet<string> childrenBefore = [.. Children().Select(child => child.Id)];
         using (HandlerFixture bed = new())
         {
             bed.Configure([.. Enumerable.Range(0, HandlerCount).Select(index => $"*=: {index}")]);
@@ -52,8 +80,7 @@ public sealed class HandlerSoakTests(ITestOutputHelper output)
         List<string> descriptors = Descriptors();
         descriptorsBefore.ForEach(target => descriptors.Remove(target));
         Assert.Empty(descriptors);
-        Assert.DoesNotContain(
-            Children(), child => child.State == "Z" && !childrenBefore.Contains(child.Id));
+        Assert.DoesNotContain(Children(), child => child.State == "Z");
     }
 
     // The kinds that handlers use; the runtime opens and closes files of its own.
