@@ -139,7 +139,7 @@ internal sealed class HandlerLink : ILocalHandlers, IRecordHost
     /// handlers before it leaves.
     /// </summary>
     /// <param name="limit">The end of the wait for those reports.</param>
-    /// <param name="onNoted">Runs when <see cref="ClusterNode.Commands"/> knows of the handlers.</param>
+    /// <param name="onNoted">Runs when <see cref="SerfNode.Commands"/> knows of the handlers.</param>
     public void NoteRunningHandlers(Instant limit, Action<Instant> onNoted)
     {
         if (_node.Options.Lifetime != NodeLifetime.Ephemeral)

@@ -68,7 +68,7 @@ internal interface IClientAgent
     /// <inheritdoc cref="KeptEvents.Cluster"/>
     ByteString ClusterId => default;
 
-    /// <inheritdoc cref="DeploysExtension.CheckKept"/>
+    /// <inheritdoc cref="Serf.Deploys.DeploysExtension.CheckKept"/>
     List<KeptStatus> Kept() => [];
 
     /// <summary>Whether the node knows this kept name as that of a deploy.</summary>

@@ -32,7 +32,7 @@ internal sealed class GracefulLeave(
     private int _leavingCount;
     private bool _isRetiring;
 
-    /// <summary>See <see cref="JobsExtension.StrandedWork"/>. Any thread may read it after the shutdown.</summary>
+    /// <summary>See <see cref="Jobs.JobsExtension.StrandedWork"/>. Any thread may read it after the shutdown.</summary>
     public string? StrandedWork { get; private set; }
 
     /// <summary>The node is about to shut down.</summary>
