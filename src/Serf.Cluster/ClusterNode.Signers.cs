@@ -74,7 +74,7 @@ internal abstract partial class ClusterNode
             return byClock;
         }
 
-        bool isJob = !isQuery && target?.Keep is null && _node.Queues.IsQueue(name);
+        bool isJob = !isQuery && target?.Marks.Keep is null && _node.Queues.IsQueue(name);
         bool isAcceptedWithoutHandler = false;
         string? refusal = null;
         string? ofWorker = null;

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Globalization;
 using System.Linq;
 using Serf.Cluster.Delivery;
 using Serf.Cluster.Events;
@@ -13,7 +12,6 @@ using Serf.Cluster.Operations;
 using Serf.Cluster.PushPull;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Reconnect;
-using Serf.Cluster.Signing;
 using Serf.Cluster.Snapshot;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
@@ -96,7 +94,7 @@ internal abstract partial class ClusterNode
         Health = new ClusterHealth(_node, _members, _clocks, _events.Stored?.Writer);
         OtherStores = new OtherStores(_node, _members, Absent, _dispatcher.CutOff.IsOutOfReach, store is not null);
         Parts = new ClusterParts(
-            _node, _members, _membership, _gossip.Peers, _eventState, _events, _dispatcher.CutOff, store?.Store);
+            _node, _members, _membership, _gossip.Peers, _eventState, _events, _dispatcher, store?.Store);
     }
 
     /// <summary>The node is alone, and has not finished its first attempts to reach its last peers.</summary>

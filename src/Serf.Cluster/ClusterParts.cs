@@ -10,4 +10,4 @@ namespace Serf.Cluster;
 /// <param name="Store">Null for none. Read it only before the start, because the disk thread then owns it.</param>
 internal sealed record ClusterParts(
     NodeContext Context, IMemberView Members, MembershipParts Membership, PeerClient Peers, UserEventState EventState,
-    UserEventParts Events, CutOffDetector CutOff, EventStore? Store);
+    UserEventParts Events, EventDispatcher Dispatcher, EventStore? Store);

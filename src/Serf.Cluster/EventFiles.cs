@@ -37,3 +37,13 @@ internal sealed record EventFiles(ByteString Id, bool IsFetchOnly = false)
             : null;
     }
 }
+
+/// <summary>The events whose payload is a file.</summary>
+internal static class LargePayloads
+{
+    extension(UserEvent userEvent)
+    {
+        /// <summary>Its payload is in its files. Only a <c>one:</c> handler receives such an event.</summary>
+        public bool HasLargePayload => userEvent.Files is { IsPayload: true };
+    }
+}

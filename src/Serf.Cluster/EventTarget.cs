@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
 using Serf.Cluster.Queries;
 using Serf.Primitives;
@@ -33,26 +34,14 @@ internal sealed class EventTarget
     /// <param name="tags">Expressions that the tags of a node must match, as in a query, and reserved tags.</param>
     public EventTarget(IReadOnlyList<ByteString> nodes, Tags tags)
     {
-        Files = EventFiles.Parse(tags[EventFiles.TagName.Span]);
-        Command = RemoteCommand.Parse(tags[RemoteCommand.TagName.Span]);
-        Rollout = RolloutMark.Parse(tags[RolloutMark.TagName.Span].ToString());
-        Keep = KeepMark.Parse(tags[KeepMark.TagName.Span].ToString());
-        Details = Keep is null ? null : KeptDetails.Parse(tags[KeptDetails.TagName.Span]);
-        Plan = Rollout == default ? null : BatchPlan.Parse(tags[BatchPlan.TagName.Span]);
-        if (Command is null && Keep is null && Rollout == default)
+        (WireTags, Tags, _wireNodes, _filters) = (tags, tags, [.. nodes], [.. tags.Entries]);
+        Marks = EventMarks.Read(tags);
+        if (!Marks.IsEmpty)
         {
-            Delay = JobDelay.Parse(tags[JobDelay.TagName.Span]);
+            _filters.RemoveAll(tag => Marks.Has(tag.Key));
+            Tags = Tags.From(_filters);
         }
 
-        (WireTags, _wireNodes, _filters) = (tags, [.. nodes], [.. tags.Entries]);
-        _filters.RemoveAll(tag => (tag.Key == EventFiles.TagName && Files is not null)
-            || (tag.Key == RemoteCommand.TagName && Command is not null)
-            || (tag.Key == KeepMark.TagName && Keep is not null)
-            || (tag.Key == KeptDetails.TagName && Details is not null)
-            || (tag.Key == JobDelay.TagName && Delay > TimeSpan.Zero)
-            || (tag.Key == BatchPlan.TagName && Plan is not null)
-            || (tag.Key == RolloutMark.TagName && Rollout != default));
-        Tags = HasOptions ? Tags.From(_filters) : tags;
         _nodes = _wireNodes;
         if (tags[PackedFilters.TagName.Span] is { IsEmpty: false } packed)
         {
@@ -66,7 +55,7 @@ internal sealed class EventTarget
             }
         }
 
-        Error = FilterError();
+        Error = Marks.ErrorOf(_filters) ?? FilterError();
         if (Error is null && !QuerySelection.TryCreate(_nodes, _filters, out _selection, out string? error))
         {
             Error = error;
@@ -85,7 +74,7 @@ internal sealed class EventTarget
     /// <summary>The nodes that travel outside <see cref="PackedFilters"/>.</summary>
     public IReadOnlyList<ByteString> WireNodes => _wireNodes;
 
-    /// <summary><see cref="Tags"/>, and the entries for <see cref="Files"/> and <see cref="Command"/>.</summary>
+    /// <summary><see cref="Tags"/>, and the entries for <see cref="Marks"/>.</summary>
     public Tags WireTags { get; }
 
     /// <summary>The filters on tags as they travel, with the entry for <see cref="PackedFilters"/>.</summary>
@@ -94,38 +83,11 @@ internal sealed class EventTarget
     /// <summary>The bytes that the names of the nodes take. They do not count toward the size of an event.</summary>
     public int NodesSize => _nodes.Count == 0 ? 0 : Math.Max(Bytes.Length - WithNodes([]).Bytes.Length, 0);
 
+    /// <summary>What the target says besides which nodes are meant.</summary>
+    public EventMarks Marks { get; }
+
     /// <summary>Null for none.</summary>
-    public EventFiles? Files { get; }
-
-    /// <summary>Null unless the event is a command.</summary>
-    public RemoteCommand? Command { get; }
-
-    /// <summary>See <see cref="RolloutMark"/>; the default unless the event is a batch.</summary>
-    public EventId Rollout { get; }
-
-    /// <summary>Null unless the event is a batch. Those that release 1.19 has stored have none.</summary>
-    public BatchPlan? Plan { get; }
-
-    /// <summary>Null unless the event belongs to a kept rollout.</summary>
-    public KeepMark? Keep { get; }
-
-    /// <summary>Null unless the event is kept. Those that release 1.19 has stored have none.</summary>
-    public KeptDetails? Details { get; }
-
-    /// <summary>See <see cref="JobDelay"/>; zero for none.</summary>
-    public TimeSpan Delay { get; }
-
-    /// <summary>The event belongs to a kept rollout of a command.</summary>
-    public bool IsDeploy => Command is not null && Details is { Label.Length: > 0 };
-
-    /// <summary>The target says more than which nodes are meant.</summary>
-    public bool HasOptions =>
-        Files is not null || Command is not null || Rollout != default || Keep is not null || Delay > TimeSpan.Zero;
-
-    /// <summary>An event that runs no handler must not replace one that does.</summary>
-    public bool MayCoalesce =>
-        Command is null && Keep is null && Delay == TimeSpan.Zero
-        && Files is not ({ IsFetchOnly: true } or { IsPayload: true });
+    public EventFiles? Files => Marks.Files;
 
     /// <summary>There is no filter.</summary>
     public bool IsEverybody => _nodes.Count + _filters.Count == 0;
@@ -180,51 +142,20 @@ internal sealed class EventTarget
 
     public EventTarget With(EventFiles files) => With(EventFiles.TagName, files.TagValue);
 
-    public EventTarget With(RemoteCommand command) => With(RemoteCommand.TagName, command.TagValue);
+    /// <summary>Adds a mark, or replaces it.</summary>
+    public EventTarget With(ByteString tag, ByteString value) =>
+        new(_wireNodes, Tags.From([.. WireTags.Entries, KeyValuePair.Create(tag, value)]));
 
-    public EventTarget With(KeepMark mark) => With(KeepMark.TagName, mark.TagValue);
+    /// <summary>The same tag filters and marks for other nodes.</summary>
+    public EventTarget WithNodes(List<ByteString> nodes) => Marks.AddTo(Of(nodes, _filters));
 
-    public EventTarget With(KeptDetails details) => With(KeptDetails.TagName, details.TagValue);
-
-    /// <param name="delay">Valid by <see cref="JobDelay.ErrorOf"/>. Zero changes nothing.</param>
-    public EventTarget WithDelay(TimeSpan delay) =>
-        delay == TimeSpan.Zero ? this : With(JobDelay.TagName, JobDelay.TagValue(delay));
-
-    /// <summary>The <see cref="Bytes"/> that jobs with different delays have in common.</summary>
-    public ByteString BytesWithoutDelay()
+    /// <summary>The <see cref="Bytes"/> that targets have in common if they differ only in this mark.</summary>
+    public ByteString BytesWithout(ByteString mark)
     {
         List<KeyValuePair<ByteString, ByteString>> tags = [.. WireTags.Entries];
-        tags.RemoveAll(static tag => tag.Key == JobDelay.TagName);
+        tags.RemoveAll(tag => tag.Key == mark);
         return Encode(_wireNodes, Tags.From(tags));
     }
-
-    /// <summary>The same tag filters and options for one batch of a rollout.</summary>
-    /// <remarks>Each mark counts as a filter. The names make up for those that have no room.</remarks>
-    public EventTarget ForBatch(List<ByteString> nodes, EventId rollout, BatchPlan? plan = null)
-    {
-        int room = plan is null ? TagCountMax - 1 : TagCountMax - 2;
-        bool dropsFilters = _filters.Count > room && _filters.Count <= TagCountMax;
-        EventTarget batch = WithOptions(Of(nodes, dropsFilters ? _filters[..room] : _filters))
-            .With(RolloutMark.TagName, RolloutMark.TagValue(rollout));
-        return plan is null ? batch : batch.With(BatchPlan.TagName, plan.TagValue);
-    }
-
-    /// <summary>The same tag filters and options for other nodes.</summary>
-    public EventTarget WithNodes(List<ByteString> nodes) => WithOptions(Of(nodes, _filters));
-
-    private EventTarget WithOptions(EventTarget target)
-    {
-        target = Rollout == default ? target : target.With(RolloutMark.TagName, RolloutMark.TagValue(Rollout));
-        target = Plan is null ? target : target.With(BatchPlan.TagName, Plan.TagValue);
-        target = Files is null ? target : target.With(Files);
-        target = target.WithDelay(Delay);
-        target = Keep is null ? target : target.With(Keep);
-        target = Details is null ? target : target.With(Details);
-        return Command is null ? target : target.With(Command);
-    }
-
-    private EventTarget With(ByteString tag, ByteString value) =>
-        new(_wireNodes, Tags.From([.. WireTags.Entries, KeyValuePair.Create(tag, value)]));
 
     /// <inheritdoc cref="Bytes"/>
     public static ByteString Encode(IReadOnlyList<ByteString> nodes, Tags tags) =>
@@ -258,8 +189,8 @@ internal sealed class EventTarget
     public bool FiltersMatch(Tags tags) =>
         _filters.Count == 0 || (_nodes.Count == 0 ? this : Of([], _filters)).Selects(default, tags);
 
-    /// <summary>The filters match, and a command is not for a node that runs none.</summary>
-    public bool Suits(Tags tags) => FiltersMatch(tags) && (Command is null || !CommandsTag.RunsNone(tags));
+    /// <summary>The filters match, and a node with these tags takes events with such marks.</summary>
+    public bool Suits(Tags tags) => FiltersMatch(tags) && Marks.Suit(tags);
 
     /// <summary>Whether the target lists this node by name, whatever the node's tags.</summary>
     public bool Names(ByteString node) => _nodes.Contains(node);
@@ -292,26 +223,21 @@ internal sealed class EventTarget
         // Nothing is known about the program of a member that failed before this node's start.
         List<MemberInfo> others = known.FindAll(static member =>
             !member.Release.IsSupported && member.Versions != default && member.Status != MemberStatus.Left);
-        if ((Files is not null || Keep is not null) && FilesError(others) is { } unable)
+        if (others.Count > 0 && Marks.ErrorFor(others) is { } unable)
         {
             return unable;
         }
 
-        if (Delay > TimeSpan.Zero && others is [{ } foreign, ..])
-        {
-            return EventRejection.OfDelay(JobDelay.ObstacleOf(foreign.Name.ToString())).Text;
-        }
-
-        // A deploy may have changed the very tags by which it has selected its nodes.
-        bool suitsAny = (IsEverybody && HasOptions) || Keep is { Step: KeepStep.Record };
+        // An event that is sent again may have changed the very tags by which it has selected its nodes.
+        bool suitsAny = (IsEverybody && !Marks.IsEmpty) || Marks.IsSentAgain;
         lacksMember = Error is null && others.Count == 0 && !known.Exists(member => suitsAny
             || Selects(member.Name, member.Tags) || (member.HasUnknownTags && Names(member.Name)));
         string more = others.Count > 1 ? $" and {others.Count - 1} more do" : " does";
         return Error ?? (others.Count > 0
-            ? (Command is null ? "an event for some nodes only" : "a command")
+            ? (Marks.Command is null ? "an event for some nodes only" : "a command")
                 + " needs Serf.Native 1.24 or later on all members, and "
                 + $"'{others[0].Name}'{more} not show that version"
-                + (Command is null ? ". A query has no such limit" : "")
+                + (Marks.Command is null ? ". A query has no such limit" : "")
             : lacksMember ? $"no member matches {this}" : null);
     }
 
@@ -328,46 +254,8 @@ internal sealed class EventTarget
         return parts.Count == 0 ? "nobody" : string.Join(' ', parts);
     }
 
-    private string? FilesError(List<MemberInfo> unable)
-    {
-        const int NameCountMax = 10;
-        List<string> names = unable[..Math.Min(unable.Count, NameCountMax)].ConvertAll(static member =>
-            $"{member.Name} ({(member.Release.IsKnown ? member.Release.ToString() : "HashiCorp Serf")})");
-        string need = this switch
-        {
-            { IsDeploy: true } => "run deploys",
-            { Keep: not null } => "keep events",
-            _ => "receive files",
-        };
-        return unable.Count == 0 ? null
-            : $"these members cannot {need}, which needs Serf.Native 1.24 or later: {string.Join(", ", names)}"
-                + (unable.Count > NameCountMax ? $" and {unable.Count - NameCountMax} more" : "");
-    }
-
-    // As a filter, a reserved tag could match the missing tag, and handlers would run without what it stands for.
     private string? FilterError()
     {
-        if (_filters.Exists(static tag => tag.Key == EventFiles.TagName))
-        {
-            return "the ID of the files is not valid";
-        }
-
-        if (_filters.Exists(static tag => tag.Key == RemoteCommand.TagName))
-        {
-            return "the command's options are not valid";
-        }
-
-        if (_filters.Exists(static tag => tag.Key == KeepMark.TagName || tag.Key == KeptDetails.TagName)
-            || (Keep is not null && Command is not null && !IsDeploy))
-        {
-            return "the mark of a kept event is not valid";
-        }
-
-        if (_filters.Exists(static tag => tag.Key == JobDelay.TagName))
-        {
-            return $"only a job can have a delay, of at most {JobDelay.Max.Days} days";
-        }
-
         if (_filters.Exists(static tag => tag.Key == PackedFilters.TagName))
         {
             return "the list of nodes and filters is damaged or too long";

@@ -25,6 +25,15 @@ internal interface IQueueDirectory
     /// <returns>Whether an event that this node sends now enters a queue.</returns>
     bool IsJob(UserEvent unsent) => false;
 
+    /// <summary>Whether the configured limit of the size does not apply to an event that this node sends now.</summary>
+    /// <param name="size">That of its longest encoding.</param>
+    /// <param name="error">Null, or the reason why it is too large all the same.</param>
+    bool HasOwnSizeLimit(UserEvent unsent, int size, out string? error)
+    {
+        error = null;
+        return false;
+    }
+
     /// <returns>The name with a <see cref="SenderMark"/>; empty if this node sends the event without one.</returns>
     ByteString MarkedName(ReadOnlySpan<byte> wireName) => default;
 

@@ -11,10 +11,16 @@ namespace Serf.Cluster;
 /// </summary>
 internal static class TraceMark
 {
+    /// <summary>A parent ID of zero is no valid trace. The trace ID before it is then the digest of a key.</summary>
+    public const string DigestEnd = "-0000000000000000-00";
+
     private const int TextSize = 55;
 
     // A tag that no node has, and the empty expression.
     private const int Size = 3 + TextSize + 1;
+
+    // The end of such a trace, and its empty expression.
+    private static readonly byte[] _digestFilterEnd = [.. Encoding.ASCII.GetBytes(DigestEnd), 0];
 
     // The length of the tag, and its first bytes.
     private static ReadOnlySpan<byte> Start => [2 + TextSize, 0x00, (byte)'%'];
@@ -51,9 +57,13 @@ internal static class TraceMark
     /// <param name="name">A name with a target, up to its <see cref="SenderMark"/>.</param>
     public static ReadOnlySpan<byte> RemoveFrom(ReadOnlySpan<byte> name) => IsAtEnd(name) ? name[..^Size] : name;
 
+    /// <summary>The sender means equal events to have the same hash, whichever node sends them.</summary>
+    public static bool HasDigest(ReadOnlySpan<byte> wireName) =>
+        SenderMark.IsIn(wireName) && wireName[..^SenderMark.Size].EndsWith(_digestFilterEnd);
+
     /// <returns>Null if the job has no trace.</returns>
     public static string? In(ReadOnlySpan<byte> wireName) =>
-        SenderMark.IsIn(wireName) && IsAtEnd(wireName[..^SenderMark.Size]) && !KeyMark.IsIn(wireName)
+        SenderMark.IsIn(wireName) && IsAtEnd(wireName[..^SenderMark.Size]) && !HasDigest(wireName)
             ? Encoding.ASCII.GetString(wireName[..^(SenderMark.Size + 1)][^TextSize..])
             : null;
 

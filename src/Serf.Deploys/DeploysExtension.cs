@@ -3,10 +3,12 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store.Replication;
 using Serf.Deploys.Kept;
+using Serf.Deploys.Runs;
 using Serf.Deploys.Turns;
 using Serf.Primitives;
 using Serf.Wire.Messages;
@@ -18,6 +20,7 @@ internal sealed class DeploysExtension : INodeExtension, IVersionFiles
 {
     private readonly ClusterNode _cluster;
     private readonly NodeContext _node;
+    private readonly DeployDelivery _delivery;
     private readonly Predicate<EventId> _hasReportedUnwritable;
 
     public DeploysExtension(
@@ -36,12 +39,15 @@ internal sealed class DeploysExtension : INodeExtension, IVersionFiles
             Requests = { IsStoreBlocked = () => parts.Events.Stored is { Writer.IsRejected: true } },
         };
         Claims = new ClientClaims(_node);
+        parts.Dispatcher.Rules = _delivery = new DeployDelivery(_node, parts.Dispatcher, parts.EventState);
         cluster.Files.Owners.Versions = this;
     }
 
     public KeptEvents Kept { get; }
 
     public ClientClaims Claims { get; }
+
+    NodePart[] INodeExtension.PartsBeforeStore => [_delivery.Refusals];
 
     NodePart[] INodeExtension.PartsAfterStore => [Kept, Kept.Exchange, Kept.Requests, Kept.Turn, Kept.Copies];
 
@@ -132,7 +138,11 @@ internal sealed class DeploysExtension : INodeExtension, IVersionFiles
     {
         if (userEvent.Keep is { } mark)
         {
-            userEvent.WasReportedUnwritable = _hasReportedUnwritable(userEvent.Id);
+            if (_hasReportedUnwritable(userEvent.Id))
+            {
+                userEvent.NoteReportedUnwritable();
+            }
+
             Kept.Accept(userEvent, mark, now);
         }
         else if (Kept.Table.Entries.Count > 0)

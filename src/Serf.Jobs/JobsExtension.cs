@@ -3,11 +3,11 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
-using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Replication;
 using Serf.Jobs.Copies;
+using Serf.Jobs.Handlers;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Wire.Messages;
@@ -34,7 +34,7 @@ internal sealed class JobsExtension : INodeExtension
         StoreWriter? writer = _parts.Events.Stored?.Writer;
         WorkQueue = new WorkQueueCoordinator(
             _context, _parts.EventState, _parts.Members, _parts.Membership.Outdated, _parts.Peers, _parts.Store,
-            _parts.Events.Stored, _parts.CutOff, node.Absent);
+            _parts.Events.Stored, _parts.Dispatcher.CutOff, node.Absent);
         _context.Queues = WorkQueue;
 
         JobFiles files = WorkQueue.JobFiles;

@@ -34,7 +34,7 @@ internal static class OnceEndNote
             return null;
         }
 
-        string failure = ShortText.Shorten(ByteText.ToBytes(detail));
+        string failure = ShortText.Of(ByteText.ToBytes(detail));
         return head.Split(" on ", 2) switch
         {
             [Ended, { } node] => new(key, wallTime, node, FailureText.StatusOf(detail) == 0 ? "" : failure),

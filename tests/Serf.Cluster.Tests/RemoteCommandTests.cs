@@ -1,5 +1,7 @@
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Marks;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 using Xunit;

@@ -1,6 +1,5 @@
 using System;
 using Serf.Primitives;
-using Serf.Wire.Crypto;
 
 namespace Serf.Fixtures;
 

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Signing;
+using Serf.Jobs;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Agents;

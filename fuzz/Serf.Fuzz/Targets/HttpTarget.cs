@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text;
 using System.Text.RegularExpressions;
-using Serf.Agent.Store;
 using Serf.Agent.Telemetry;
 using Serf.Cluster.Members;
 using Serf.Core.Tests.Rpc;

@@ -13,6 +13,7 @@ using Serf.Cluster.Store.Repair;
 using Serf.Cluster.Store.Replication;
 using Serf.Deploys.Kept;
 using Serf.Fuzz.Engine;
+using Serf.Jobs.Handlers;
 using Serf.Jobs.WorkQueue;
 using Serf.Once;
 using Serf.Primitives;

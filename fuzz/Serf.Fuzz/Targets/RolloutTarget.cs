@@ -4,6 +4,8 @@ using System.Collections.Generic;
 using System.Text;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
+using Serf.Deploys;
 using Serf.Deploys.Records;
 using Serf.Deploys.Turns;
 using Serf.Fuzz.Engine;

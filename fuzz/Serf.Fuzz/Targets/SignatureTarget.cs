@@ -4,7 +4,6 @@ using Serf.Cluster;
 using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
 using Serf.Fuzz.Engine;
-using Serf.Linux.Interop;
 using Serf.Linux.Portable;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;

@@ -13,7 +13,6 @@ internal sealed class EventDispatcher : NodePart
 {
     private readonly LamportClock _memberClock;
     private readonly UserEventState _eventState;
-    private readonly UnrecordedRefusals _refusals;
     private readonly MemberCoalescer? _members;
     private readonly UserCoalescer? _users;
 
@@ -27,7 +26,6 @@ internal sealed class EventDispatcher : NodePart
         : base(node)
     {
         (CutOff, _memberClock, _eventState) = (new CutOffDetector(node, members), memberClock, eventState);
-        _refusals = new UnrecordedRefusals(node);
         _addToMetrics = _ => AddToMetrics();
         SerfOptions options = node.Options;
         if (options.CoalescePeriod > TimeSpan.Zero && options.QuiescentPeriod > TimeSpan.Zero)
@@ -44,23 +42,16 @@ internal sealed class EventDispatcher : NodePart
     public override Instant Deadline => Instant.Min(
         Instant.Min(
             Node.Snapshot?.NextDeadlineAt(_memberClock.Time) ?? Instant.Never,
-            Instant.Min(_users?.Awaited.Deadline ?? Instant.Never, _refusals.Deadline)),
+            _users?.Awaited.Deadline ?? Instant.Never),
         Instant.Min(_members?.Deadline ?? Instant.Never, _users?.Deadline ?? Instant.Never));
 
     public CutOffDetector CutOff { get; }
 
+    /// <summary>Null if no extension has events of its own.</summary>
+    public IDeliveryRules? Rules { get; set; }
+
     /// <summary>Some member events are held back, so the application does not know them yet.</summary>
     public bool HoldsMemberEvents => _members is not null && _members.Deadline != Instant.Never;
-
-    /// <summary>Tells a client who has signed an event, and whether it could run. It records nothing.</summary>
-    /// <returns>Null if the event needs no signature.</returns>
-    public static Admission? Review(SignatureGate gate, UserEvent userEvent, long wallTime) => userEvent switch
-    {
-        { IsClosing: true } => userEvent.Admission ?? gate.IdentifyClosing(userEvent),
-        { IsDeploy: true, IsKeptRecord: true } => userEvent.Admission ?? gate.Admit(userEvent, wallTime),
-        { Command: null } => gate.Review(userEvent, wallTime),
-        _ => userEvent.Admission ?? gate.IdentifyCommand(userEvent),
-    };
 
     public void Emit(SerfEventKind kind, ClusterMember member, Instant now)
     {
@@ -118,7 +109,7 @@ internal sealed class EventDispatcher : NodePart
             }
 
             // An older event must not run after this one, and undo it.
-            if (userEvent is { Delivery: DeliveryKind.Handlers or DeliveryKind.Prefetch, Command: null }
+            if (userEvent is { Delivery: DeliveryKind.Handlers or DeliveryKind.Prefetch, Marks.IsNowOrNever: false }
                 or { Delivery: DeliveryKind.Refused, Admission.IsInDoubt: true })
             {
                 _users?.ReleaseBefore(userEvent);
@@ -128,15 +119,15 @@ internal sealed class EventDispatcher : NodePart
         }
     }
 
-    /// <summary>Decides about an event that was read from the store. A command is not started for that.</summary>
+    /// <summary>Decides about an event that was read from the store.</summary>
     public void ReviewStored(UserEvent userEvent)
     {
         Admission? admission = userEvent.Admission;
-        if (admission is null && userEvent is { IsStored: true, IsClosing: false } && Node.Effects.Gate is { } gate)
+        if (admission is null && userEvent.IsStored && Node.Effects.Gate is { } gate)
         {
-            admission = userEvent.Command is null
-                ? gate.Admit(userEvent, Node.Effects.WallTime)
-                : gate.IdentifyCommand(userEvent);
+            admission = RulesOf(userEvent) is { } rules
+                ? rules.AdmitStored(gate, userEvent)
+                : gate.Admit(userEvent, Node.Effects.WallTime);
         }
 
         Decide(userEvent, admission);
@@ -154,14 +145,22 @@ internal sealed class EventDispatcher : NodePart
         }
     }
 
-    /// <summary>An event waits for room on the disk. A command must not: its sender is told at once.</summary>
-    public void RefuseIfCommand(UserEvent userEvent, string error)
+    /// <inheritdoc cref="IDeliveryRules.OnUnwritten"/>
+    public void OnUnwritten(UserEvent userEvent, string error) => RulesOf(userEvent)?.OnUnwritten(userEvent, error);
+
+    /// <summary>Decides what an event with this admission means for this node.</summary>
+    public void Decide(UserEvent userEvent, Admission? admission)
     {
-        if (userEvent is { Command: not null, Admission: null })
+        userEvent.CheckTarget(Node.Name, Node.Tags);
+        userEvent.Admission = admission;
+        userEvent.Delivery = userEvent switch
         {
-            Decide(userEvent, CommandAdmission.WithoutRoom(error));
-            _refusals.Add(userEvent, Node.Swim.Now);
-        }
+            { IsForThisNode: false } => DeliveryKind.NotSelected,
+            { Admission.Rejection: not null } => DeliveryKind.Refused,
+            _ when RulesOf(userEvent)?.DeliveryOf(userEvent) is { } kind => kind,
+            { Files.IsFetchOnly: true } => DeliveryKind.Prefetch,
+            _ => DeliveryKind.Handlers,
+        };
     }
 
     /// <summary>
@@ -202,11 +201,6 @@ internal sealed class EventDispatcher : NodePart
             _users.Flush();
         }
 
-        if (_refusals.Deadline <= now)
-        {
-            _refusals.Advance(now);
-        }
-
         _members?.Advance(now);
         Node.Snapshot?.Advance(_memberClock.Time, now);
     }
@@ -240,31 +234,13 @@ internal sealed class EventDispatcher : NodePart
         _uncountedCount = 0;
     }
 
+    private IDeliveryRules? RulesOf(UserEvent userEvent) => userEvent.IsForHandlers ? null : Rules;
+
     private Admission? AdmitArrival(UserEvent userEvent, Instant now) => Node.Effects.Gate switch
     {
         null => userEvent.Admission,
-        { } gate when userEvent.IsClosing => gate.IdentifyClosing(userEvent),
-        { } gate when userEvent is { IsDeploy: true, IsKeptRecord: true } =>
-            gate.Admit(userEvent, Node.Effects.WallTime),
-        { } gate when userEvent.Role == EventRole.DeployCatchUp =>
-            userEvent.Admission ?? gate.IdentifyCommand(userEvent),
-        { } gate when userEvent.Command is not null =>
-            CommandAdmission.OnArrival(gate, userEvent, CutOff, _eventState.ContactedAt, Node.Effects.WallTime, now),
+        { } gate when RulesOf(userEvent) is { } rules => rules.AdmitArrival(gate, userEvent, now),
         { Signers.IsEmpty: true } => userEvent.Admission,
         { } gate => gate.AdmitArrival(userEvent, Node.Effects.WallTime),
     };
-
-    private void Decide(UserEvent userEvent, Admission? admission)
-    {
-        userEvent.CheckTarget(Node.Name, Node.Tags);
-        userEvent.Admission = admission;
-        userEvent.Delivery = userEvent switch
-        {
-            { IsForThisNode: false } => DeliveryKind.NotSelected,
-            { Admission.Rejection: not null } or { Command: not null, Admission: null } => DeliveryKind.Refused,
-            { Files.IsFetchOnly: true } => DeliveryKind.Prefetch,
-            { Command: not null } => DeliveryKind.Command,
-            _ => DeliveryKind.Handlers,
-        };
-    }
 }

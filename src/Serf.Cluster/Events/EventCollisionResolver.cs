@@ -115,7 +115,7 @@ internal sealed class EventCollisionResolver(NodeContext node, Action<UserEvent,
 
         // Events with the same signature are one event, and a copy would be refused as a replay. Jobs with the
         // same key are one job too.
-        if (isOwn && sender < _self && Signature.IndexIn(message.Name) < 0 && !KeyMark.IsIn(message.Name))
+        if (isOwn && sender < _self && Signature.IndexIn(message.Name) < 0 && !TraceMark.HasDigest(message.Name))
         {
             RecordCollision(id, message, now);
         }

@@ -117,42 +117,21 @@ internal sealed class UserEventProcessor(
         }
     }
 
-    /// <summary>On a node with an event store, sends a job whose delay is checked.</summary>
-    public void SendDelayed(in EventOrder order, Action<EventId, EventRejection?> onCompleted, Instant now)
+    /// <summary>The checks of a send, for a stage that calls <see cref="SendStored"/> itself.</summary>
+    /// <returns>Null if this node may send the event.</returns>
+    public EventRejection? RejectionOf(in EventOrder order) =>
+        Error(MessageOf(order)) ?? node.Observer.RejectionOf(order.WireName.Span, order.Payload);
+
+    /// <returns>The order with the marks that a send would add to its name.</returns>
+    public EventOrder WithMarks(in EventOrder order)
     {
         UserEventMessage message = MessageOf(order);
-        if ((Error(message) ?? node.Observer.RejectionOf(message.Name, order.Payload)) is { } rejection)
-        {
-            onCompleted(default, rejection);
-            return;
-        }
-
         ByteString marked = TracedName(message, MarkedName(message), order.Trace);
-        SendStored(marked.IsEmpty ? order : order with { WireName = marked }, onCompleted, now);
+        return marked.IsEmpty ? order : order with { WireName = marked };
     }
 
-    /// <summary>On a node with an event store, sends a job that is new by its key.</summary>
-    /// <param name="keyedName">The name with its <see cref="KeyMark"/>.</param>
-    public void SendKeyed(
-        in EventOrder order, ByteString keyedName, Action<EventId, EventRejection?> onCompleted, Instant now)
-    {
-        UserEventMessage message = MessageOf(order);
-        if ((Error(message) ?? node.Observer.RejectionOf(message.Name, order.Payload)) is { } rejection)
-        {
-            onCompleted(default, rejection);
-            return;
-        }
-
-        message.Name = keyedName.Span;
-        int excess = LongestSizeOf(message) - Limits.UserEventSizeMax;
-        if (excess > 0)
-        {
-            onCompleted(default, EventRejection.OfKey($"the job is {excess} bytes too large to have a key"));
-            return;
-        }
-
-        SendStored(order with { WireName = keyedName }, onCompleted, now);
-    }
+    /// <summary>The bytes by which the event may exceed the limit of the protocol; at most 0 if it fits.</summary>
+    public int ExcessOf(in EventOrder order) => LongestSizeOf(MessageOf(order)) - Limits.UserEventSizeMax;
 
     /// <summary>
     /// Resends an event of this node under a new ID, because the first ID is attributed to another node's
@@ -218,7 +197,8 @@ internal sealed class UserEventProcessor(
         Coalesce = order.Coalesce,
     };
 
-    private void SendStored(in EventOrder order, Action<EventId, EventRejection?> onCompleted, Instant now) =>
+    /// <summary>Sends an event that has passed its checks, on a node with an event store.</summary>
+    public void SendStored(in EventOrder order, Action<EventId, EventRejection?> onCompleted, Instant now) =>
         stored!.Send(
             order.WireName,
             order.Payload,
@@ -450,22 +430,15 @@ internal sealed class UserEventProcessor(
             return null;
         }
 
-        // The configured limit is HashiCorp Serf's, which has no jobs.
         UserEvent large = new(0, ByteString.Copy(message.Name), null, false);
-        if (node.Queues.IsJob(large))
+        if (node.Queues.HasOwnSizeLimit(large, longestSize, out string? error))
         {
-            return longestSize > Limits.UserEventSizeMax
-                ? $"job exceeds limit of {Limits.UserEventSizeMax} bytes: it has {longestSize} when encoded. A "
-                    + "larger one needs an agent with an event store, and can have no -file"
-                : null;
+            return error;
         }
 
-        // The configured limit is for what users write. A list of nodes, a plan and details have only the limit
-        // of the protocol. So has a kept event, whose batches were within the limit of their sender, and so has
-        // the closing event of a rollout.
-        int exemptSize = large is { Keep.Step: KeepStep.Record } or { IsClosing: true }
-            ? encodedSize
-            : (large.Target?.NodesSize ?? 0) + (large.Plan?.Size ?? 0) + (large.Details?.Size ?? 0);
+        // The configured limit is for what users write. A list of nodes has only the limit of the protocol.
+        int exemptSize =
+            large.Marks.IgnoresSizeLimit ? encodedSize : (large.Target?.NodesSize ?? 0) + large.Marks.ExemptSize;
         return SizeError("user event", size, exemptSize, "before")
             ?? SizeError("encoded user event", encodedSize, exemptSize, "after")
             ?? SaneSizeError("encoded user event", longestSize, "after");

@@ -33,7 +33,7 @@ internal sealed class FileClaim(UserEvent userEvent, bool isReplaceable, Action<
     /// <summary>All of them.</summary>
     public List<GrantedFile> Files { get; private set; } = [];
 
-    /// <summary>For the run of a job with <see cref="UserEvent.HasLargePayload"/>: the content of its file.</summary>
+    /// <summary>For the run of a job whose payload is a file: the content of its file.</summary>
     public byte[]? Payload { get; private set; }
 
     public string? Error { get; private set; }

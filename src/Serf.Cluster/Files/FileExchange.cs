@@ -99,7 +99,7 @@ internal sealed class FileExchange : NodePart
     public void OnEventAccepted(UserEvent userEvent, EventFiles files, Instant now)
     {
         // A copy stays one when another delayed job has the same files.
-        if (_store?.Find(files.Id) is { } set && (set.IsOrigin || !userEvent.IsDelayed))
+        if (_store?.Find(files.Id) is { } set && (set.IsOrigin || !userEvent.Marks.IsDelayed))
         {
             _store.RecordArrival(set, userEvent, EndOf(userEvent), now);
             if (set.IsComplete && userEvent.Sender == Node.Name)

@@ -1,5 +1,3 @@
-using System;
-using System.Collections.Generic;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Files;

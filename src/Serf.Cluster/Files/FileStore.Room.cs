@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster.Marks;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
@@ -56,9 +57,9 @@ internal sealed partial class FileStore
     /// <summary>A client uploads the files for an event with this target.</summary>
     public void RecordUpload(FileSet set, EventTarget? target, Instant now)
     {
-        bool isOwn = target is { Keep: not null } && target.Suits(Node.Tags);
+        bool isOwn = target is { Marks.Keep: not null } && target.Suits(Node.Tags);
         set.IsOfOwnVersion |= isOwn;
-        if (!isOwn && target is { Command: not null, IsDeploy: false } or { Details.HasSpareCopies: false })
+        if (!isOwn && target?.Marks is { Command: not null, IsDeploy: false } or { Details.HasSpareCopies: false })
         {
             RecordCommand(set, now);
         }
@@ -68,7 +69,7 @@ internal sealed partial class FileStore
     /// <param name="end">The position after the event.</param>
     public void RecordArrival(FileSet set, UserEvent userEvent, ulong end, Instant now)
     {
-        if (userEvent is { Delivery: DeliveryKind.Handlers or DeliveryKind.Prefetch, Command: null }
+        if (userEvent is { Delivery: DeliveryKind.Handlers or DeliveryKind.Prefetch, Marks.IsNowOrNever: false }
             && !userEvent.HasLargePayload)
         {
             set.EventEnd = Math.Max(set.EventEnd, end);
@@ -86,24 +87,24 @@ internal sealed partial class FileStore
             return;
         }
 
-        bool isOwn = userEvent.Keep is not null && userEvent.Suits(Node.Tags);
+        bool isOwn = userEvent.Marks.Keep is not null && userEvent.Suits(Node.Tags);
         set.IsOfOwnVersion |= isOwn;
         set.Uses.Add(userEvent);
         UpdateUses(set, now);
 
         // A run or a fetch has outlasted the deletion.
-        if (userEvent.IsDeploy && set.Uses.AreDeleted)
+        if (userEvent.Marks.IsDeploy && set.Uses.AreDeleted)
         {
             return;
         }
 
         // This node only passes the files on.
-        if (!isOwn && userEvent.Details is { HasSpareCopies: false })
+        if (!isOwn && userEvent.Marks.Details is { HasSpareCopies: false })
         {
             return;
         }
 
-        if (userEvent.Command is not { } command || userEvent.IsDeploy)
+        if (userEvent.Marks.Command is not { } command || userEvent.Marks.IsDeploy)
         {
             SetPurpose(set, FilePurpose.Events);
             return;

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using Serf.Cluster.Marks;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Files;
@@ -14,7 +15,7 @@ internal sealed partial class FileStore
     public void RecordSteps(List<UserEvent> steps, Instant now)
     {
         _steps = steps;
-        _deletions = steps.FindAll(static step => step.Keep!.Step == KeepStep.Deletion);
+        _deletions = steps.FindAll(static step => step.Marks.Keep!.Step == KeepStep.Deletion);
         foreach (UserEvent step in steps)
         {
             if (step.Files is { } files)

@@ -58,11 +58,11 @@ internal sealed class FileUses
 
     public void Add(UserEvent userEvent)
     {
-        if (userEvent.IsDeploy)
+        if (userEvent.Marks.IsDeploy)
         {
-            AddDeploy(userEvent.Name, userEvent.Keep!.Serial);
+            AddDeploy(userEvent.Name, userEvent.Marks.Keep!.Serial);
         }
-        else if (userEvent.Command is null)
+        else if (!userEvent.Marks.IsNowOrNever)
         {
             // A member that is down fetches the files of an event later, but never those of a command.
             AddEvent();
@@ -82,7 +82,7 @@ internal sealed class FileUses
         int count = _deploys.Count;
         foreach (UserEvent deletion in deletions.TakeWhile(_ => _deploys.Count > 0))
         {
-            if (_deploys.TryGetValue(deletion.Name, out ulong serial) && serial < deletion.Keep!.Serial)
+            if (_deploys.TryGetValue(deletion.Name, out ulong serial) && serial < deletion.Marks.Keep!.Serial)
             {
                 _deploys.Remove(deletion.Name);
                 IsUnsaved = true;

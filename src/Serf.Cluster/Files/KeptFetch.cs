@@ -17,7 +17,7 @@ internal sealed class KeptFetch(NodeContext node, FileExchange files)
         FileClaim claim = new(record, isReplaceable: false, ended => node.Later(at => End(ended, onEnded, at)))
         {
             IsForProgram = false,
-            IsForJobCopy = record.Keep is null,
+            IsForJobCopy = record.Marks.Keep is null,
             IsForHandover = isForHandover,
         };
         _claim = claim;

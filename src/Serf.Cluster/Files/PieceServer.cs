@@ -67,7 +67,7 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
     // Nodes that all search for the lost files of a kept version or a job must not wait for each other.
     private static bool IsGrowing(FileSet set) => set.Checking is not null
         || set.Claims.Exists(one => one.IsWaiting
-            && (set.OfferedManifest is not null || one is { Event.Keep: null, IsForJobCopy: false }));
+            && (set.OfferedManifest is not null || one is { Event.Marks.Keep: null, IsForJobCopy: false }));
 
     private static bool HasSentItsShare(FileSet set, int piece) =>
         set.IsOrigin && set.SentCounts[piece] > 0 && set.SentSize >= (set.Size * 3 / 2) + OriginAllowance;

@@ -154,7 +154,7 @@ internal sealed class PieceSources(
     private bool IsAwaited(FileClaim claim)
     {
         bool IsFrom(Source source) => HasSent(source.Member.Name, claim.Event);
-        return claim is { IsWaiting: true, Event: { Keep: not null, Files.IsFetchOnly: true } }
+        return claim is { IsWaiting: true, Event: { Marks.Keep: not null, Files.IsFetchOnly: true } }
             && (HasSent(node.Name, claim.Event) || _selected.Exists(IsFrom) || _others.Exists(IsFrom));
     }
 

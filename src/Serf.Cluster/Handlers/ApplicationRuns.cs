@@ -30,12 +30,12 @@ internal sealed class ApplicationRuns(HandlerScheduler scheduler, ClientRuns cli
             scheduler.AddGap(queue);
         }
 
-        // The memory of a new process has no kept version, so the node catches up as for a new handler.
+        // The memory of a new process has nothing that earlier runs have left, so it counts as a new handler.
         HandlerProgress progress = queue.Source!.Checkpoint.Progress;
         if (progress.ProcessStart != instance)
         {
-            progress.Kept.Read([]);
-            scheduler.Rules.OnHandlersChanged();
+            progress.Block = new StoredBlock([], progress.Block.MayBeErased);
+            scheduler.Rules?.OnHandlersChanged();
         }
 
         scheduler.RecordProcess(queue.Source, process: 0, instance);
@@ -109,7 +109,7 @@ internal sealed class ApplicationRuns(HandlerScheduler scheduler, ClientRuns cli
         }
 
         (queue.IsActive, application.GapClient) = (true, client);
-        observer.RunOnWorkQueue((_, _) => client.BeginGap());
+        observer.RunOnNode(_ => client.BeginGap());
         return false;
     }
 

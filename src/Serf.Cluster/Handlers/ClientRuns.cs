@@ -113,7 +113,7 @@ internal sealed class ClientRuns(IClientRunHost loop, IHandlerObserver observer)
         }
 
         _runs.Add(run);
-        observer.RunOnWorkQueue((_, _) => client.Begin(number, invocation, run.Next));
+        observer.RunOnNode(_ => client.Begin(number, invocation, run.Next));
     }
 
     /// <summary>
@@ -126,7 +126,7 @@ internal sealed class ClientRuns(IClientRunHost loop, IHandlerObserver observer)
         long next = long.MaxValue;
         foreach (ClientRun run in _runs)
         {
-            if (run.Invocation.Lease is { HasEnded: true })
+            if (run.Invocation.Grant is { HasEnded: true })
             {
                 Cancel(run, CancelReason.Ended, new("the job was cancelled, or has ended") { IsFinal = true });
             }
@@ -154,7 +154,7 @@ internal sealed class ClientRuns(IClientRunHost loop, IHandlerObserver observer)
     }
 
     /// <summary>The agent stops, and has no more time for the runs of jobs.</summary>
-    public void CancelAll() => _runs.FindAll(static run => run.Queue.TakesJobs)
+    public void CancelAll() => _runs.FindAll(static run => run.Queue.IsSupplied)
         .ForEach(run => Cancel(run, CancelReason.Shutdown, RunOutcome.Interrupted));
 
     /// <param name="outcome">Stands, whatever the client answers.</param>
@@ -164,14 +164,14 @@ internal sealed class ClientRuns(IClientRunHost loop, IHandlerObserver observer)
         {
             run.CanceledAs = outcome;
             run.Deadline = loop.Now + loop.GraceMilliseconds;
-            observer.RunOnWorkQueue((_, _) => run.Client.Cancel(run.Number, reason));
+            observer.RunOnNode(_ => run.Client.Cancel(run.Number, reason));
         }
     }
 
     private void Check(ClientRun run, long now)
     {
         run.CheckAt = now + loop.SilentMilliseconds;
-        observer.RunOnWorkQueue((_, _) => run.Client.Check(run.Number));
+        observer.RunOnNode(_ => run.Client.Check(run.Number));
     }
 
     // Moves the run on through its batch.
@@ -221,11 +221,12 @@ internal sealed class ClientRuns(IClientRunHost loop, IHandlerObserver observer)
         }
 
         bool isCanceled = outcome is { IsFinal: true, IsFatal: false };
-        if (outcome is { Failure: { } failure, IsAttempt: true } && !isCanceled && !loop.Scheduler.EndsJobs)
+        bool isEnding = loop.Scheduler.Table.Supplier?.IsEnding == true;
+        if (outcome is { Failure: { } failure, IsAttempt: true } && !isCanceled && !isEnding)
         {
             observer.Report(
                 LogLevel.Err,
-                $"agent: {(run.Queue.TakesJobs ? "Job" : "Event")} {id} has failed in '{run.Queue.Command}': "
+                $"agent: {(run.Queue.IsSupplied ? "Job" : "Event")} {id} has failed in '{run.Queue.Command}': "
                 + GoText.Quote(failure));
         }
 
@@ -238,7 +239,7 @@ internal sealed class ClientRuns(IClientRunHost loop, IHandlerObserver observer)
     {
         if (client.IsStopped && !_runs.Exists(one => one.Client == client))
         {
-            observer.RunOnWorkQueue((_, _) => client.End());
+            observer.RunOnNode(_ => client.End());
         }
     }
 

@@ -10,7 +10,7 @@ namespace Serf.Cluster.Handlers;
 /// <param name="ageMax">No run begins for an older event; zero for no limit.</param>
 /// <param name="wallTime">Milliseconds since 1970.</param>
 /// <param name="isOutvoted">See <see cref="SignatureGate.IsClockOutvoted"/>.</param>
-internal readonly struct ClockHold(TimeSpan ageMax, long wallTime, bool isOutvoted)
+internal readonly struct ClockHold(TimeSpan ageMax, long wallTime, bool isOutvoted, IRunRules? rules = null)
 {
     // Either this node's clock or the signer's is wrong, and somebody may have to set it.
     private static readonly TimeSpan _earlyMax = TimeSpan.FromHours(1);
@@ -23,22 +23,26 @@ internal readonly struct ClockHold(TimeSpan ageMax, long wallTime, bool isOutvot
 
     public bool Doubts(UserEvent userEvent) => ValidityOf(userEvent).IsInDoubtAt(wallTime);
 
-    /// <summary>Whether a job goes back to the other workers.</summary>
-    public bool HoldsJob(UserEvent job, JobLease lease)
+    /// <inheritdoc cref="IRunRules.IsUrgent"/>
+    public bool IsUrgent(UserEvent userEvent) => rules?.IsUrgent(userEvent) == true;
+
+    /// <summary>Whether an event that other nodes can run goes back to them.</summary>
+    /// <param name="age">By the monotonic clock; the highest value if only the wall clock can tell.</param>
+    public bool HoldsShared(UserEvent userEvent, TimeSpan age)
     {
-        Validity validity = ValidityOf(job);
+        Validity validity = ValidityOf(userEvent);
         if (validity.IsEndInDoubtAt(wallTime))
         {
-            return lease.Age.TotalMilliseconds < validity.Until - job.AgesFrom;
+            return age.TotalMilliseconds < validity.Until - userEvent.AgesFrom;
         }
 
         return validity.IsEarlyAt(wallTime);
     }
 
     /// <summary>
-    /// Whether kept events run ahead of the held event. They are never held, so they say nothing about the clock.
+    /// Whether urgent events run ahead of the held event. They are never held, so they say nothing about the clock.
     /// </summary>
-    public static bool LetsKeptPass(TimeSpan heldFor) => heldFor >= _blockingMax;
+    public static bool LetsUrgentPass(TimeSpan heldFor) => heldFor >= _blockingMax;
 
     /// <summary>Whether a stored event that is in doubt goes on waiting, with the handler's later events.</summary>
     /// <param name="heldFor">How long the handler has been waiting for the clock.</param>
@@ -81,8 +85,8 @@ internal readonly struct ClockHold(TimeSpan ageMax, long wallTime, bool isOutvot
             return false;
         }
 
-        // A kept event that cannot pass replaces an earlier event of its name.
-        if (later.Keep is not null)
+        // An urgent event that cannot pass replaces an earlier event of its name.
+        if (IsUrgent(later))
         {
             return true;
         }

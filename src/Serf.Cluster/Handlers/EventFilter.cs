@@ -65,8 +65,8 @@ internal sealed record EventFilter(string Type, ByteString Name)
     /// <summary>The filter matches the event, regardless of the event's target nodes.</summary>
     public bool Names(SerfEvent serfEvent) => serfEvent switch
     {
-        UserEvent { Role.RunsHandlers: false } => false,
-        UserEvent job when job.IsDelayed || job.HasLargePayload => Type == One && Name == job.Name,
+        UserEvent { IsForHandlers: false } => false,
+        UserEvent { Marks.IsForOneNode: true } job => Type == One && Name == job.Name,
         _ when Type == Everything => true,
         UserEvent user => (Type == User || Type == One) && (Name.IsEmpty || Name == user.Name),
         QueryEvent query => Type == Query && (Name.IsEmpty || Name == query.Name),

@@ -30,7 +30,7 @@ internal sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, T
     /// <summary>The run is a try of the event's check. What it prints is not part of the event's output.</summary>
     public bool IsCheck { get; init; }
 
-    /// <summary>The deploy whose check runs for a <see cref="CheckRequest"/>; null for any other run.</summary>
+    /// <summary>The deploy whose check runs at a client's request; null for any other run.</summary>
     public UserEvent? CheckedVersion { get; init; }
 
     /// <summary>The decision about that request; null if the name needs no signature.</summary>
@@ -42,8 +42,8 @@ internal sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, T
     /// <summary>Those of the handler when the run began.</summary>
     public HandlerOptions Options { get; init; }
 
-    /// <summary>Null unless the work queue has given out the event as a job.</summary>
-    public JobLease? Lease { get; init; }
+    /// <summary>Null unless an <see cref="IHandlerSupplier"/> has given out the event.</summary>
+    public RunGrant? Grant { get; init; }
 
     /// <summary>The job or event has passed all checks, and the program has it already.</summary>
     public bool IsPrefetched { get; init; }
@@ -51,14 +51,14 @@ internal sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, T
     /// <summary>The first file of the event; null for none.</summary>
     public string? FilePath { get; init; }
 
-    /// <summary>The payload of a job with <see cref="UserEvent.HasLargePayload"/>; otherwise null.</summary>
+    /// <summary>The payload of a job whose payload is a file; otherwise null.</summary>
     public byte[]? LargePayload { get; init; }
 
     /// <summary>The working directory of a command; null for that of the agent.</summary>
     public string? Directory { get; init; }
 
     /// <summary>The run may be repeated, so the handler is told the ID of the event and the attempt.</summary>
-    public bool HasAttempts => IsStored || IsRepeat || Lease is not null;
+    public bool HasAttempts => IsStored || IsRepeat || Grant is not null;
 
     /// <summary>The event is in the event store.</summary>
     public bool IsStored => Event is UserEvent { Position: not EventStore.NoPosition };

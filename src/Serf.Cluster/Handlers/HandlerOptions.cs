@@ -72,7 +72,7 @@ internal readonly record struct HandlerOptions(
                 this with { Timeout = timeout },
             TimeoutWord => throw Reject(word, "a duration, such as timeout:10m"),
             RetriesWord => this with { Retries = Count(word, value, 0, RetryCountMax) },
-            PrefetchWord => this with { Prefetch = Count(word, value, 1, JobSlot.BatchCountMax) },
+            PrefetchWord => this with { Prefetch = Count(word, value, 1, HandlerSource.BatchCountMax) },
             BackoffWord when RetryBackoff.Parse(value) is { } backoff => this with { Backoff = backoff },
             BackoffWord => throw Reject(word, RetryBackoff.Rule + ", such as backoff:10s-6h"),
             FatalWord when Fatal is not null => throw RejectSecondCode(word),

@@ -48,9 +48,9 @@ internal sealed class HandlerProgress
     private const int FileCountPlace = 32;
 
     // Earlier releases write zeros at both places.
-    private const int KeptVersionPlace = 33;
-    private const int KeptStart = StoredSize - KeptProgress.StoredSize;
-    private const byte KeptFormatVersion = 1;
+    private const int BlockVersionPlace = 33;
+    private const int BlockStart = StoredSize - ProgressBlock.Size;
+    private const byte BlockVersion = 1;
 
     // Taken, and not finished.
     private readonly SortedList<ulong, OpenEvent> _open = [];
@@ -71,7 +71,7 @@ internal sealed class HandlerProgress
     /// <summary>Events that were taken and are not finished, by their positions.</summary>
     public IReadOnlyDictionary<ulong, OpenEvent> Open => _open;
 
-    public KeptProgress Kept { get; } = new();
+    public ProgressBlock Block { get; set; } = new StoredBlock([], mayBeErased: false);
 
     public HandlerGaps Gaps { get; } = new();
 
@@ -280,8 +280,8 @@ internal sealed class HandlerProgress
         BinaryPrimitives.WriteInt32LittleEndian(destination[24..], Process);
         BinaryPrimitives.WriteInt32LittleEndian(destination[28..], count - fileCount);
         destination[FileCountPlace] = (byte)fileCount;
-        destination[KeptVersionPlace] = Kept is { IsEmpty: true, MayBeErased: true } ? (byte)0 : KeptFormatVersion;
-        Kept.Write(destination[KeptStart..]);
+        destination[BlockVersionPlace] = Block is { IsEmpty: true, MayBeErased: true } ? (byte)0 : BlockVersion;
+        Block.Write(destination[BlockStart..]);
         BinaryPrimitives.WriteUInt32LittleEndian(destination, Crc32.HashToUInt32(destination[4..]));
     }
 
@@ -307,8 +307,8 @@ internal sealed class HandlerProgress
             Gaps.Add(next);
         }
 
-        Kept.MayBeErased = source[KeptVersionPlace] != KeptFormatVersion;
-        Kept.Read(source[KeptVersionPlace] == KeptFormatVersion ? source[KeptStart..StoredSize] : default);
+        bool hasBlock = source[BlockVersionPlace] == BlockVersion;
+        Block = new StoredBlock(hasBlock ? source[BlockStart..StoredSize].ToArray() : [], mayBeErased: !hasBlock);
         ProcessStart = BinaryPrimitives.ReadUInt64LittleEndian(source[16..]);
         Process = BinaryPrimitives.ReadInt32LittleEndian(source[24..]);
         for (int index = 0; index < count + source[FileCountPlace]; index++)

@@ -55,9 +55,10 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     public override int ProcessCount => IsWorker ? 0 : 1;
 
     /// <summary>
-    /// All filters are <c>one:NAME</c>. A command that also has other filters is split into two handlers.
+    /// All filters are <c>one:NAME</c>, so the events come from the <see cref="IHandlerSupplier"/>. A command that also
+    /// has other filters is split into two handlers.
     /// </summary>
-    public bool TakesJobs { get; init; }
+    public bool IsSupplied { get; init; }
 
     /// <summary>
     /// The program of a worker, as <see cref="IHandlerHost"/> keeps it; null until it has received an event.
@@ -117,7 +118,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     public bool IsFailing { get; set; }
 
     /// <summary>Without jobs, which the work queue counts.</summary>
-    public int PrefetchedEventCount => TakesJobs ? 0 : Prefetched.Count;
+    public int PrefetchedEventCount => IsSupplied ? 0 : Prefetched.Count;
 
     public int WaitingCount => _waiting.Count;
 
@@ -128,8 +129,6 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     public HandlerSource? Source { get; set; }
 
     public StoredEventQueue? Stored => Source as StoredEventQueue;
-
-    public JobSlot? Slot => Source as JobSlot;
 
     /// <summary>The options of the filters that match an event. Earlier filters come first.</summary>
     /// <param name="serfEvent">Null for all filters.</param>
@@ -194,8 +193,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// </returns>
     public (int Runs, int Lost) Accept(HandlerInvocation invocation)
     {
-        // Jobs come from the work queue.
-        if (TakesJobs)
+        if (IsSupplied)
         {
             return (0, 0);
         }
@@ -268,41 +266,11 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     public void Prefetch(HandlerSource? source, int countMax, Predicate<HandlerInvocation> mayStart)
     {
         _hasSkippedPrefetched = false;
-        List<HandlerInvocation> taken = source switch
-        {
-            JobSlot slot => slot.Prefetch(countMax, mayStart),
-            StoredEventQueue stored => stored.Prefetch(countMax, mayStart),
-            _ => DequeueWhile(countMax, mayStart),
-        };
+        List<HandlerInvocation> taken = source?.Prefetch(countMax, mayStart) ?? DequeueWhile(countMax, mayStart);
         foreach (HandlerInvocation next in taken)
         {
             Prefetched.Enqueue(next with { Source = source, Options = OptionsFor(next.Event), IsPrefetched = true });
         }
-    }
-
-    /// <summary>The program that runs a job has asked for the leave. It keeps all jobs that it has.</summary>
-    /// <param name="hasRead">False if it has not read the running job, which then cannot be the caller.</param>
-    /// <returns>The leases that have changed.</returns>
-    public List<JobLease> MarkLeaving(bool hasRead)
-    {
-        List<JobLease> changed = [];
-        JobLease running = RunningInvocation!.Lease!;
-        if (!running.OutlivesNode || (hasRead && !running.IsLeaving))
-        {
-            running.IsLeaving = hasRead;
-            changed.Add(running);
-        }
-
-        foreach (HandlerInvocation next in Prefetched)
-        {
-            if (next.Lease is { OutlivesNode: false } lease)
-            {
-                changed.Add(lease);
-            }
-        }
-
-        changed.ForEach(static lease => lease.OutlivesNode = true);
-        return changed;
     }
 
     /// <summary>Lets the prefetched events wait again. There must be some.</summary>
@@ -340,7 +308,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
         IsOnce = false;
         Options.Clear();
         Source?.Filters = Filters;
-        Slot?.ReleaseAll();
+        Source?.BeginChange();
     }
 
     /// <param name="rank">Its place in the configuration of all handlers.</param>

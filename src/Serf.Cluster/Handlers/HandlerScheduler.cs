@@ -13,54 +13,34 @@ namespace Serf.Cluster.Handlers;
 /// to retry. The runs of one command keep the order of the events and never overlap. One thread owns this;
 /// <see cref="IHandlerHost"/> starts the programs.
 /// </summary>
-/// <param name="commandHost">Null if the host starts no commands.</param>
+/// <param name="directories">Null if the host copies no files, and syncs no disks.</param>
 internal sealed class HandlerScheduler(
-    IHandlerObserver observer, IHandlerHost host, int queueDepthMax, IRunDirectories? commandHost = null)
-    : RunLauncher<HandlerQueue>(observer, host, commandHost)
+    IHandlerObserver observer, IHandlerHost host, int queueDepthMax, IRunDirectories? directories = null)
+    : RunLauncher<HandlerQueue>(observer, host, directories)
 {
-    private readonly List<HandlerQueue> _slots = [];
     private long _arrivalCount;
-
-    // As the slots have last been told.
-    private bool _hadFreeProcess;
 
     public HandlerTable Table { get; } = new(observer, host, queueDepthMax);
 
     public CheckpointSchedule Checkpoints => field ??= new(Table, Observer, Host);
 
-    public IRunRules Rules { get; set; } = new NoRunRules();
-
-    private Predicate<HandlerQueue> HasNeedlessFetch => field ??= queue => Rules.EndOfFetch(queue) is not null;
+    /// <summary>Null if no extension has rules for runs.</summary>
+    public IRunRules? Rules { get; set; }
 
     public MemberEventOrder MemberOrder => field ??= new(Table, Observer);
 
-    public ReadyHandlers Ready => field ??= new(Table, MemberOrder);
+    public ReadyHandlers Ready =>
+        field ??= new(Table, MemberOrder, userEvent => Rules?.IsUrgent(userEvent) == true);
 
-    public HandlerRetryPolicy Retries
-    {
-        get;
-        set => (field, AgeMax, Rules.AgeMax) = (value, value.AgeMax, value.AgeMax);
-    } = new(0, KeepsOrder: true, TimeSpan.Zero);
+    public HandlerRetryPolicy Retries { get; set; } = new(0, KeepsOrder: true, TimeSpan.Zero);
 
-    public override SignatureGate? Gate
-    {
-        get;
-        set => (field, Rules.Gate) = (value, value);
-    }
+    /// <summary>Null if no signatures are checked.</summary>
+    public SignatureGate? Gate { get; set; }
 
     /// <summary>
     /// The agent is shutting down, and the next agent continues with the events in the store.
     /// </summary>
-    public bool LeavesStored
-    {
-        get;
-        set => (field, Rules.IsClosed) = (value, value);
-    }
-
-    /// <summary>
-    /// The agent ends the runs of jobs. They have not failed: other nodes begin them again.
-    /// </summary>
-    public bool EndsJobs { get; set; }
+    public bool LeavesStored { get; set; }
 
     /// <summary>The position after the last stored event that was taken here.</summary>
     public ulong StoredEnd { get; set; }
@@ -68,9 +48,7 @@ internal sealed class HandlerScheduler(
     /// <summary>Events that full queues have dropped.</summary>
     public long DroppedCount { get; private set; }
 
-    public override int Count => base.Count + Rules.Count;
-
-    public override bool IsSyncing => base.IsSyncing || Rules.IsSyncing;
+    private bool IsSupplyEnding => Table.Supplier?.IsEnding == true;
 
     // With a single process, all runs keep the order of their events, as in the original.
     private bool IsSerial => ProcessCountMax == 1;
@@ -81,7 +59,7 @@ internal sealed class HandlerScheduler(
     public void Configure(IReadOnlyList<HandlerRule> handlers, ulong end)
     {
         Table.Configure(handlers, end);
-        Rules.OnHandlersChanged();
+        Rules?.OnHandlersChanged();
         foreach (HandlerQueue queue in Table.Queues)
         {
             ReadStored(queue);
@@ -180,7 +158,7 @@ internal sealed class HandlerScheduler(
     }
 
     /// <summary>Skips all events that are waiting for a command. A run in progress continues.</summary>
-    /// <param name="queues">Receives the names of its work queues, whose jobs all stay.</param>
+    /// <param name="queues">Receives the names for which it is supplied. Those events all stay.</param>
     /// <param name="counts">Receives the events, except those that have not been read from the store.</param>
     /// <returns>Their number; null if the command has no handler for events, and no process to give up.</returns>
     public long? Skip(string command, List<ByteString>? queues = null, EventCounts? counts = null)
@@ -193,15 +171,15 @@ internal sealed class HandlerScheduler(
                 continue;
             }
 
-            if (queue.TakesJobs)
+            if (queue.IsSupplied)
             {
-                queues?.AddRange(queue.Slot?.Names ?? []);
+                queues?.AddRange(queue.Source?.Names ?? []);
 
-                // Its job then counts as interrupted, and runs again.
-                if (queue.Slot is { Orphan: not null } slot)
+                // Its run then counts as interrupted, and runs again.
+                if (queue.Source is { Orphan: not null } source)
                 {
                     count ??= 0;
-                    slot.EndOrphan(failure: null);
+                    source.EndOrphan(failure: null);
                     Activate(queue);
                 }
             }
@@ -281,7 +259,7 @@ internal sealed class HandlerScheduler(
             return $"for script '{holder.Command}'";
         }
 
-        if (IsSerial && queue is { IsWorker: false, TakesJobs: false, Running: null }
+        if (IsSerial && queue is { IsWorker: false, IsSupplied: false, Running: null }
             && queue.IsReady(Host.Now, !LeavesStored))
         {
             if (Ready.FindRetryAhead(queue, queue.Oldest(Host.Now, !LeavesStored)) is { } retrying)
@@ -392,9 +370,9 @@ internal sealed class HandlerScheduler(
         }
 
         UserEvent? userEvent = invocation.Event as UserEvent;
-        if (userEvent is not null && !script.TakesJobs)
+        if (userEvent is not null && !script.IsSupplied)
         {
-            Rules.OnEnding(script, invocation, outcome);
+            Rules?.OnEnding(script, invocation, outcome);
             script.IsFailing = outcome is { IsSuccess: false, IsFinal: false };
         }
 
@@ -409,7 +387,7 @@ internal sealed class HandlerScheduler(
         Free(script);
         if (userEvent is not null)
         {
-            Rules.OnEnded(script, userEvent, outcome, isOver);
+            Rules?.OnEnded(script, userEvent, outcome, isOver);
         }
 
         ActivateNext(script, invocation);
@@ -443,21 +421,20 @@ internal sealed class HandlerScheduler(
     }
 
     /// <summary>
-    /// Queues the handlers whose delayed run is now due, and lets idle handlers ask for jobs. Call this
+    /// Queues the handlers whose delayed run is now due, and lets the extensions do what is due. Call this
     /// after each turn.
     /// </summary>
     /// <returns>When the next one is ready; <see cref="long.MaxValue"/> for never.</returns>
     public long ActivateDue()
     {
-        if (LeavesStored || EndsJobs)
+        if (LeavesStored || IsSupplyEnding)
         {
             GiveBackFetches();
         }
 
-        Rules.GiveBackFetches();
         GiveBackRemovedFetches();
-        SkipReplacedFetches();
-        long next = Math.Min(ShareJobs(), Rules.Advance());
+        Rules?.EndNeedlessFetches();
+        long next = Math.Min(Table.Supplier?.Advance() ?? long.MaxValue, Rules?.Advance() ?? long.MaxValue);
         next = Math.Min(next, Checkpoints.Advance());
         if (!IsSerial)
         {
@@ -485,12 +462,6 @@ internal sealed class HandlerScheduler(
         return next;
     }
 
-    public override void End()
-    {
-        base.End();
-        Rules.End();
-    }
-
     /// <summary>Reads the next events of a handler that is behind.</summary>
     public void ReadStored(HandlerQueue queue)
     {
@@ -515,7 +486,7 @@ internal sealed class HandlerScheduler(
         if (Gate is null || (Gate.Signers.IsEmpty && invocation.Event.Admission is null)
             || Gate.RejectionOf(invocation, Host.WallTime) is not { } reason)
         {
-            return Rules.Check(script, invocation);
+            return Rules?.Check(script, invocation);
         }
 
         Observer.Report(
@@ -523,56 +494,48 @@ internal sealed class HandlerScheduler(
         return RunOutcome.Refused(reason) with { IsFinal = true };
     }
 
-    protected override TimeSpan AgeMaxOf(HandlerQueue script) => script.HasOwnOptions ? TimeSpan.Zero : AgeMax;
+    protected override TimeSpan AgeMaxOf(HandlerQueue script) => script.HasOwnOptions ? TimeSpan.Zero : Retries.AgeMax;
 
     protected override bool TryHold(HandlerQueue script, HandlerInvocation invocation)
     {
-        if (invocation is not { Event: UserEvent userEvent, Source: { } source, IsInterrupted: false })
+        if (invocation is not { Event: UserEvent, Source: { } source, IsInterrupted: false })
         {
             return false;
         }
 
-        ClockHold hold = new(AgeMaxOf(script), Host.WallTime, Gate?.IsClockOutvoted == true);
-        if (source is StoredEventQueue stored)
-        {
-            bool wasHolding = stored.IsInDoubt;
-            if (!stored.TryHold(invocation, hold))
-            {
-                return false;
-            }
-
-            if (!wasHolding)
-            {
-                ReportHold($"Script '{script.Command}' waits with {Describe(invocation)}");
-            }
-
-            Table.Save(stored.Checkpoint);
-            Free(script);
-        }
-        else if (hold.HoldsJob(userEvent, invocation.Lease!))
-        {
-            ReportHold($"Script '{script.Command}' gives back the job {Describe(invocation)}");
-            GiveBack(script, invocation);
-        }
-        else
+        ClockHold hold = new(AgeMaxOf(script), Host.WallTime, Gate?.IsClockOutvoted == true, Rules);
+        if (!source.TryHold(invocation, hold, out string? report))
         {
             return false;
         }
 
+        if (report is not null)
+        {
+            Observer.Report(
+                LogLevel.Warn,
+                $"agent: Script '{script.Command}' {report} {Describe(invocation)}: it is not valid by this node's "
+                + "clock, which may be wrong");
+        }
+
+        if (source is StoredEventQueue)
+        {
+            Table.Save(source.Checkpoint);
+        }
+
+        Free(script);
         ActivateNext(script, invocation);
         return true;
     }
 
     protected override void Launch(HandlerQueue script, HandlerInvocation invocation)
     {
-        bool isBatch = !script.TakesJobs && invocation.Event is UserEvent batch && batch.Rollout != default;
         if (script.Claim is { IsForCopy: true })
         {
             LaunchWithCopies(script, invocation);
             return;
         }
 
-        if (isBatch || Rules.Installs(script, invocation))
+        if ((NeedsOf(script, invocation) & RunNeeds.Record) != 0)
         {
             LaunchRecorded(script, invocation);
             return;
@@ -598,17 +561,14 @@ internal sealed class HandlerScheduler(
         }
     }
 
-    // The files of a kept version must outlive any run.
-    protected override bool CopiesFiles(HandlerQueue script, HandlerInvocation invocation) =>
-        CommandHost is not null
-        && (invocation.Event is UserEvent { Keep: not null } || Rules.Installs(script, invocation));
+    protected override RunNeeds NeedsOf(HandlerQueue script, HandlerInvocation invocation) =>
+        Rules?.NeedsOf(script, invocation) ?? RunNeeds.None;
 
-    protected override bool InstallsVersion(HandlerQueue script, HandlerInvocation invocation) =>
-        Rules.Installs(script, invocation);
+    protected override string? SaveSignature(HandlerInvocation invocation) => Gate?.SaveFor(invocation);
 
     protected override void StartProgram(HandlerQueue script, HandlerInvocation invocation)
     {
-        Rules.OnStarting(script, invocation);
+        Rules?.OnStarting(script, invocation);
         if (invocation is { Options.Prefetch: int count, IsPrefetched: false } && MayLeadBatch(script, invocation))
         {
             Prefetch(script, invocation.Source, count - 1);
@@ -635,7 +595,8 @@ internal sealed class HandlerScheduler(
             return false;
         }
 
-        if (queue.TakesJobs)
+        // The rest is about the order and the retries of events, which a supplier decides itself.
+        if (queue.IsSupplied)
         {
             return true;
         }
@@ -656,7 +617,7 @@ internal sealed class HandlerScheduler(
         return first.Attempt == 1 && FitsBatch(queue, first);
     }
 
-    // Any other event or job gets its own turn, in which it waits, or ends with the reason.
+    // Any other event gets its own turn, in which it waits, or ends with the reason.
     private bool FitsBatch(HandlerQueue queue, HandlerInvocation invocation)
     {
         if (invocation.Event is not UserEvent { Files: null } userEvent || !IsInTime(userEvent, AgeMaxOf(queue)))
@@ -669,19 +630,13 @@ internal sealed class HandlerScheduler(
             return false;
         }
 
-        if (queue.TakesJobs)
-        {
-            return true;
-        }
-
-        return Rules.FitsBatch(queue, invocation);
+        return queue.IsSupplied || Rules?.FitsBatch(queue, invocation) != false;
     }
 
     // A method of its own, so that other runs allocate no closure.
     private void LaunchWithCopies(HandlerQueue script, HandlerInvocation invocation) =>
         CopyFiles(script, invocation, copied => LaunchRecorded(script, copied));
 
-    // After a power failure, the handler must not seem to have the version that it has begun to replace.
     private void LaunchRecorded(HandlerQueue script, HandlerInvocation invocation)
     {
         if (TryCompleteWithoutRun(script, invocation))
@@ -689,7 +644,7 @@ internal sealed class HandlerScheduler(
             return;
         }
 
-        Action? sync = Rules.Record(script, invocation);
+        Action? sync = Rules?.Record(script, invocation);
         if (script.Stored is { Checkpoint: { } checkpoint })
         {
             Table.Save(checkpoint);
@@ -699,52 +654,8 @@ internal sealed class HandlerScheduler(
         StartSynced(script, invocation, sync);
     }
 
-    private void ReportHold(string action) => Observer.Report(
-        LogLevel.Warn, $"agent: {action}: it is not valid by this node's clock, which may be wrong");
-
     // A method of its own, so that other runs allocate no closure.
     private Action SyncOf(HandlerCheckpoint checkpoint) => () => Table.Sync(checkpoint);
-
-    // The handler that has waited longest asks first, in case there are too few processes for all.
-    private long ShareJobs()
-    {
-        bool isLeaving = LeavesStored || EndsJobs || Host.IsEnding;
-        if (isLeaving || HasFreeProcess != _hadFreeProcess)
-        {
-            _hadFreeProcess = HasFreeProcess;
-            Table.Awake.WakeAll();
-        }
-
-        _slots.Clear();
-        foreach (HandlerQueue queue in Table.Awake.Queues)
-        {
-            if (queue.Slot is not null)
-            {
-                int index = _slots.Count;
-                while (index > 0 && _slots[index - 1].BegunAt > queue.BegunAt)
-                {
-                    index--;
-                }
-
-                _slots.Insert(index, queue);
-            }
-        }
-
-        long next = long.MaxValue;
-        foreach (HandlerQueue queue in _slots)
-        {
-            bool canStart = !queue.IsActive && (queue.IsWorker || HasFreeProcess) && queue.Client?.IsSilent != true;
-            long dueAt = queue.Slot!.Share(canStart, isLeaving, queue.RestartAt, queue.IsUnanswered);
-            if (dueAt == long.MaxValue)
-            {
-                Table.Awake.OfferRest(queue, Host.Now);
-            }
-
-            next = Math.Min(next, dueAt);
-        }
-
-        return next;
-    }
 
     private HandlerInvocation WithNextArrival(HandlerInvocation invocation) =>
         invocation with { Arrival = new Arrival(StoredEnd, ++_arrivalCount), ArrivedAt = Host.Now };
@@ -791,15 +702,6 @@ internal sealed class HandlerScheduler(
         }
     }
 
-    private void SkipReplacedFetches()
-    {
-        while (FindFetch(HasNeedlessFetch) is { } queue)
-        {
-            RunOutcome outcome = Rules.EndOfFetch(queue)!.Value;
-            Complete(queue, EndWait(queue), outcome);
-        }
-    }
-
     // The next run of a busy worker begins in this turn. One write of the checkpoint then notes both.
     private bool BeginsNextAtOnce(HandlerQueue queue, HandlerSource source)
     {
@@ -827,7 +729,7 @@ internal sealed class HandlerScheduler(
         }
 
         // A script that the agent terminates may exit with any code, also with the fatal one.
-        bool isEnding = Host.IsEnding || (EndsJobs && invocation.Lease is { OutlivesNode: false });
+        bool isEnding = Host.IsEnding || (IsSupplyEnding && invocation.Grant is { OutlivesNode: false });
         if (isEnding && outcome is { IsSuccess: false, IsFinal: false, IsAttempt: true } or { IsFatal: true })
         {
             outcome = outcome.AsInterrupted();
@@ -841,22 +743,20 @@ internal sealed class HandlerScheduler(
 
         bool isOver = source.End(invocation, outcome, retries);
         ReadStored(queue);
-        if (!queue.TakesJobs)
+        if (!queue.IsSupplied)
         {
             Checkpoints.OnRunEnded();
         }
 
         bool isBusy = outcome.IsSuccess && !isEnding && BeginsNextAtOnce(queue, source);
-        if (!isBusy && !queue.TakesJobs && queue.Application is not { DefersSave: true })
+        if (!isBusy && !queue.IsSupplied && queue.Application is not { DefersSave: true })
         {
             Table.Save(source.Checkpoint);
         }
 
         if (outcome.IsInterrupted)
         {
-            string pause = queue.TakesJobs ? "for a free node"
-                : LeavesStored ? "for the next start"
-                : source.Pause;
+            string pause = source.PauseAfterInterruption(LeavesStored);
             Observer.Report(
                 LogLevel.Err,
                 $"agent: Error invoking script '{queue.Command}': {outcome.Failure} for event "
@@ -869,7 +769,7 @@ internal sealed class HandlerScheduler(
                 $"agent: Script '{queue.Command}' has reported a fatal failure for event {Describe(invocation)}, "
                 + "not retrying");
         }
-        else if (isOver && !outcome.IsSuccess && !outcome.IsFinal && retries.Count > 0 && !queue.TakesJobs)
+        else if (isOver && !outcome.IsSuccess && !outcome.IsFinal && retries.Count > 0 && !queue.IsSupplied)
         {
             Observer.Report(
                 LogLevel.Err,

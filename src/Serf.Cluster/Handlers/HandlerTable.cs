@@ -29,6 +29,9 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
     /// </summary>
     public IHandlerCheckpoints? Checkpoints { get; set; }
 
+    /// <summary>Null if no handler has a <c>one:</c> filter. Set this like <see cref="Checkpoints"/>.</summary>
+    public IHandlerSupplier? Supplier { get; set; }
+
     /// <inheritdoc cref="StoreOptions.IsDefault"/>
     public bool HasDefaultStore { get; set; }
 
@@ -136,13 +139,13 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
                     || (queue.Running is UserEvent running && running.Position == userEvent.Position));
             handling = new EventHandling(
                 handling.Count + 1,
-                handling.JobCount + (queue.TakesJobs ? 1 : 0),
+                handling.JobCount + (queue.IsSupplied ? 1 : 0),
                 handling.IsPending || isPending)
             {
-                JobCommands = queue.TakesJobs
+                JobCommands = queue.IsSupplied
                     ? [.. handling.JobCommands ?? [], queue.Command]
                     : handling.JobCommands,
-                Commands = queue.TakesJobs ? handling.Commands : [.. handling.Commands ?? [], queue.Command],
+                Commands = queue.IsSupplied ? handling.Commands : [.. handling.Commands ?? [], queue.Command],
                 Applications = isPending && queue.Application is not null
                     ? [.. handling.Applications ?? [], queue.Command]
                     : handling.Applications,
@@ -226,9 +229,9 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
     {
         _queues.Remove(queue);
         Awake.Queues.Remove(queue);
-        queue.Slot?.Remove();
         if (queue.Source is { } source)
         {
+            source.Remove();
             _unusedCheckpoints.Add(source.Checkpoint);
         }
     }
@@ -237,7 +240,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
     {
         Group = handler.Group,
         IsWorker = handler.IsWorker,
-        TakesJobs = handler.Filter.IsForJobs,
+        IsSupplied = handler.Filter.IsForJobs,
         SlotNumber = slot,
         Client = handler.Client,
         Application = handler.Application,
@@ -279,16 +282,14 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
             HandlerQueue? edited = queue.Source is not null ? queue : FindEdited(queue, previous);
             HandlerSource? taken = edited?.Source;
             edited?.Source = null;
-            queue.Source = taken ?? (queue.TakesJobs
-                ? new JobSlot(host, NewCheckpoint(queue), end, observer.RunOnWorkQueue)
+            queue.Source = taken ?? (queue.IsSupplied
+                ? Supplier!.NewSource(NewCheckpoint(queue), end)
                 : new StoredEventQueue(host, NewCheckpoint(queue), end, InterruptedDelayOf(queue))
                 {
                     IsOfDefaultStore = HasDefaultStore && queue.Application is null,
                 });
             queue.Source.Filters = queue.Filters;
-            queue.Stored?.IsOnce = queue.IsOnce;
-            queue.Slot?.StartsProcesses = !queue.IsWorker;
-            queue.Slot?.OnGiven = () => Awake.Wake(queue);
+            queue.Source.Attach(queue, Awake);
             queue.Source.Checkpoint.Key = queue.Key;
             queue.Source.Checkpoint.IsRemoved = false;
         }
@@ -356,8 +357,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
                 source.Open(queue.Client is null ? Checkpoints.Open(source.Checkpoint, keys) : [], queue.IsWorker);
                 if (queue.Stored is { FirstNeeded: ulong first })
                 {
-                    List<EventFilter> filters = queue.Filters;
-                    observer.RunOnWorkQueue((workQueue, now) => workQueue.OnHandlerResumed(filters, first, now));
+                    Supplier?.OnHandlerResumed(queue, first);
                 }
             }
         }

@@ -49,8 +49,8 @@ internal interface IHandlerObserver
     /// <summary>Runs work that blocks on the disk, on a thread for which no sender waits. Any thread.</summary>
     void RunInBackground(Action work) => work();
 
-    /// <summary>Schedules work on the work queue on the node's thread, in the order of the calls.</summary>
-    void RunOnWorkQueue(Action<IWorkQueue, Instant> work)
+    /// <summary>Schedules work on the node's thread, in the order of the calls.</summary>
+    void RunOnNode(Action<Instant> work)
     {
     }
 

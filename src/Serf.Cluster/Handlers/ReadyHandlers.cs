@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 
 namespace Serf.Cluster.Handlers;
@@ -6,7 +7,7 @@ namespace Serf.Cluster.Handlers;
 /// The commands that have an event and wait for a process, and which of them starts next
 /// (<c>docs/event-handlers.md#order-and-limits</c>).
 /// </summary>
-internal sealed class ReadyHandlers(HandlerTable table, MemberEventOrder memberOrder)
+internal sealed class ReadyHandlers(HandlerTable table, MemberEventOrder memberOrder, Predicate<UserEvent> isUrgent)
 {
     private readonly List<HandlerQueue> _line = [];
 
@@ -38,8 +39,8 @@ internal sealed class ReadyHandlers(HandlerTable table, MemberEventOrder memberO
     /// <returns>The command for whose retry the run waits; null for none.</returns>
     public HandlerQueue? FindRetryAhead(HandlerQueue queue, WaitingRun run)
     {
-        // Queries and member events cannot wait for that long. Nor can a rollout, which may be the repair.
-        if (!run.Invocation.IsStored || run.Invocation.IsRepeat || run.Invocation.Event is UserEvent { Keep: not null })
+        // Queries and member events cannot wait for that long.
+        if (run.Invocation is not { IsStored: true, IsRepeat: false, Event: UserEvent stored } || isUrgent(stored))
         {
             return null;
         }
@@ -89,7 +90,7 @@ internal sealed class ReadyHandlers(HandlerTable table, MemberEventOrder memberO
         foreach (HandlerQueue queue in _line)
         {
             // A slot asks for jobs only while the process is idle, so its job has overtaken nothing.
-            if (queue.TakesJobs)
+            if (queue.IsSupplied)
             {
                 return queue;
             }

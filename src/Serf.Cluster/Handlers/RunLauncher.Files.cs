@@ -22,7 +22,10 @@ internal abstract partial class RunLauncher<TScript>
     }
 
     /// <returns>Null if no such run waits for files.</returns>
-    protected TScript? FindFetch(Predicate<TScript> isWanted) => _fetching.Find(isWanted);
+    public TScript? FindFetch(Predicate<TScript> isWanted) => _fetching.Find(isWanted);
+
+    /// <summary>Ends a run that waits for files.</summary>
+    public void EndFetch(TScript script, RunOutcome outcome) => Complete(script, EndWait(script), outcome);
 
     protected bool IsFetching(TScript script) => _fetching.Contains(script);
 
@@ -53,11 +56,11 @@ internal abstract partial class RunLauncher<TScript>
         // Several handlers may run for one event. No command's directory has the Lamport time 0.
         EventId id = new(0, ((UserEvent)invocation.Event).Id.Mixed + (ulong)host.Now + ((ulong)ChangeCount << 40));
         _syncing.Add((script, invocation));
-        commandHost!.MakeDirectory(id, script.Claim!.Files, (directory, error) =>
+        directories!.MakeDirectory(id, script.Claim!.Files, (directory, error) =>
         {
             if (!_syncing.Remove((script, invocation)))
             {
-                commandHost.RemoveDirectory(directory);
+                directories.RemoveDirectory(directory);
                 return;
             }
 
@@ -81,7 +84,7 @@ internal abstract partial class RunLauncher<TScript>
             return false;
         }
 
-        Complete(script, EndWait(script), new RunOutcome(failure) { IsFinal = true });
+        EndFetch(script, new RunOutcome(failure) { IsFinal = true });
         return true;
     }
 
@@ -95,12 +98,12 @@ internal abstract partial class RunLauncher<TScript>
         (invocation.Source as StoredEventQueue)?.Suspend();
         _fetching.Add(script);
         ProcessCount -= script.ProcessCount;
-        bool isReplaceable = userEvent.Coalesce && invocation is { Lease: null, IsRepeat: false };
+        bool isReplaceable = userEvent.Coalesce && invocation is { Grant: null, IsRepeat: false };
         script.Claim = new FileClaim(userEvent, isReplaceable, claim => host.Post(() => OnFiles(script, claim)))
         {
             Replacement = (invocation.Source as StoredEventQueue)?.FindReplacement(userEvent),
             IsForProgram = !userEvent.Files!.IsFetchOnly,
-            IsForCopy = CopiesFiles(script, invocation),
+            IsForCopy = Needs(script, invocation, RunNeeds.Copies),
         };
         observer.ClaimFiles(script.Claim);
     }
@@ -125,7 +128,7 @@ internal abstract partial class RunLauncher<TScript>
             observer.Report(
                 claim.IsFinal ? LogLevel.Info : LogLevel.Err,
                 $"agent: Script '{script.Command}' does not run for {Describe(invocation)}: {error}");
-            RunOutcome outcome = new(error) { IsFinal = claim.IsFinal && invocation.Lease is null };
+            RunOutcome outcome = new(error) { IsFinal = claim.IsFinal && invocation.Grant is null };
             Complete(script, invocation, claim.IsLost ? outcome.AsFatal() : outcome);
         }
         else if (claim.Payload is { } payload)
@@ -147,7 +150,7 @@ internal abstract partial class RunLauncher<TScript>
         if (script.Copies is { } directory)
         {
             script.Copies = null;
-            commandHost!.RemoveDirectory(directory);
+            directories!.RemoveDirectory(directory);
         }
 
         if (script.Claim is { } claim)

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Signing;
 using Serf.Primitives.Diagnostics;
 
 namespace Serf.Cluster.Handlers;
@@ -9,32 +8,28 @@ namespace Serf.Cluster.Handlers;
 /// The steps from the beginning of a run to its program, which handlers and commands share: the wait for files, the
 /// wait for the disk, and the last check after each. One thread owns this.
 /// </summary>
-/// <param name="commandHost">Null if the host starts no commands, and copies no files.</param>
+/// <param name="directories">Null if the host copies no files, and syncs no disks.</param>
 internal abstract partial class RunLauncher<TScript>(
-    IHandlerObserver observer, IHandlerHost host, IRunDirectories? commandHost)
+    IHandlerObserver observer, IHandlerHost host, IRunDirectories? directories)
     : IRunOwner
     where TScript : Script
 {
     // Runs that begin as soon as a file is synced.
     private readonly List<(TScript Script, HandlerInvocation Invocation)> _syncing = [];
 
-    // Runs that have installed a version, and succeed as soon as the machine's disks are synced.
+    // Runs that succeed as soon as the machine's disks are synced.
     private readonly List<(TScript Script, HandlerInvocation Invocation)> _installed = [];
-
-    /// <summary>Null if no signatures are checked.</summary>
-    public virtual SignatureGate? Gate { get; set; }
-
-    /// <summary>No run begins for an older event; zero for no limit.</summary>
-    public TimeSpan AgeMax { get; set; }
 
     /// <summary>The maximum number of processes that run at the same time, not counting workers.</summary>
     public int ProcessCountMax { get; set; }
 
+    public bool HasFreeProcess => ProcessCount < ProcessCountMax;
+
     /// <summary>Runs in progress, those of workers included.</summary>
-    public virtual int Count => RunCount;
+    public int Count { get; private set; }
 
     /// <summary>A run waits for the disk, and no event store would keep it for the next start.</summary>
-    public virtual bool IsSyncing => _syncing.Exists(static run => run.Invocation.Source is null);
+    public bool IsSyncing => _syncing.Exists(static run => run.Invocation.Source is null);
 
     /// <summary>Changes with the beginning and the end of each run.</summary>
     public long ChangeCount { get; private set; }
@@ -43,12 +38,6 @@ internal abstract partial class RunLauncher<TScript>(
 
     protected IHandlerHost Host => host;
 
-    protected IRunDirectories? CommandHost => commandHost;
-
-    protected bool HasFreeProcess => ProcessCount < ProcessCountMax;
-
-    private int RunCount { get; set; }
-
     private int ProcessCount { get; set; }
 
     /// <summary>A run has ended.</summary>
@@ -56,7 +45,7 @@ internal abstract partial class RunLauncher<TScript>(
 
     void IRunOwner.Complete(Script script, HandlerInvocation invocation, RunOutcome outcome)
     {
-        if (outcome.IsSuccess && commandHost is not null && InstallsVersion((TScript)script, invocation))
+        if (outcome.IsSuccess && Needs((TScript)script, invocation, RunNeeds.SyncedEnd))
         {
             CompleteWhenSynced((TScript)script, invocation, outcome);
             return;
@@ -99,21 +88,21 @@ internal abstract partial class RunLauncher<TScript>(
     /// <summary>The run will not start before the agent exits.</summary>
     protected abstract void GiveBack(TScript script, HandlerInvocation invocation);
 
-    /// <summary>Whether the program gets its own copies of the files.</summary>
-    protected abstract bool CopiesFiles(TScript script, HandlerInvocation invocation);
+    protected abstract RunNeeds NeedsOf(TScript script, HandlerInvocation invocation);
 
-    /// <summary>Whether the node trusts a success of this run from now on.</summary>
-    protected abstract bool InstallsVersion(TScript script, HandlerInvocation invocation);
+    /// <summary>No run begins for an older event; zero for no limit.</summary>
+    protected abstract TimeSpan AgeMaxOf(TScript script);
 
     /// <summary>Ends a run without a result if it must wait for the clock. It begins again later.</summary>
     protected virtual bool TryHold(TScript script, HandlerInvocation invocation) => false;
 
-    /// <summary>The failure of a run whose signature cannot be saved.</summary>
-    protected virtual string FailureOfSave(string error) => error;
+    /// <summary>Writes the signatures of a run that the disk lacks. On the disk's thread.</summary>
+    /// <returns>Null, or the failure of the run.</returns>
+    protected abstract string? SaveSignature(HandlerInvocation invocation);
 
     protected void BeginRun(TScript script, HandlerInvocation invocation)
     {
-        RunCount++;
+        Count++;
         ChangeCount++;
         ProcessCount += script.ProcessCount;
         (script.Owner, script.RunningInvocation) = (this, invocation);
@@ -140,7 +129,7 @@ internal abstract partial class RunLauncher<TScript>(
 
     protected void EndRun(TScript script)
     {
-        RunCount--;
+        Count--;
         ChangeCount++;
         ProcessCount -= script.ProcessCount;
         script.RunningInvocation = null;
@@ -162,7 +151,7 @@ internal abstract partial class RunLauncher<TScript>(
         _syncing.Add((script, invocation));
         observer.RunOnDisk(() =>
         {
-            string? error = Gate?.IsUnsaved(invocation) == true ? Gate.Save() : null;
+            string? error = SaveSignature(invocation);
             sync?.Invoke();
             host.Post(() =>
             {
@@ -173,7 +162,7 @@ internal abstract partial class RunLauncher<TScript>(
                 }
                 else if (error is not null && !invocation.IsInterrupted)
                 {
-                    Complete(script, invocation, new RunOutcome(FailureOfSave(error), IsAttempt: false));
+                    Complete(script, invocation, new RunOutcome(error, IsAttempt: false));
                 }
                 else
                 {
@@ -210,7 +199,7 @@ internal abstract partial class RunLauncher<TScript>(
     private void CompleteWhenSynced(TScript script, HandlerInvocation invocation, RunOutcome outcome)
     {
         _installed.Add((script, invocation));
-        commandHost!.SyncDisks(error =>
+        directories!.SyncDisks(error =>
         {
             if (_installed.Remove((script, invocation)))
             {
@@ -219,8 +208,9 @@ internal abstract partial class RunLauncher<TScript>(
         });
     }
 
-    /// <inheritdoc cref="AgeMax"/>
-    protected virtual TimeSpan AgeMaxOf(TScript script) => AgeMax;
+    // Only a host with directories can copy files and sync its disks.
+    private bool Needs(TScript script, HandlerInvocation invocation, RunNeeds need) =>
+        directories is not null && (NeedsOf(script, invocation) & need) != 0;
 
     protected bool IsInTime(UserEvent userEvent, TimeSpan ageMax)
     {
@@ -241,7 +231,7 @@ internal abstract partial class RunLauncher<TScript>(
             $"agent: Event {userEvent.Name} {userEvent.Id} has expired: script '{script.Command}' does not run for it";
 
         // The sender has set no such limit, and no other worker will get the job.
-        if (invocation.Lease is not null && IsInTime(userEvent, ageMax: TimeSpan.Zero))
+        if (invocation.Grant is not null && IsInTime(userEvent, ageMax: TimeSpan.Zero))
         {
             observer.Report(LogLevel.Warn, $"{text}. The job is dropped, because it is older than handler_max_age");
         }

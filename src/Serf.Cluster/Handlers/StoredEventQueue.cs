@@ -84,7 +84,7 @@ internal sealed class StoredEventQueue : HandlerSource
     }
 
     /// <summary>No run is repeated.</summary>
-    public bool IsOnce { get; set; }
+    public bool IsOnce { get; private set; }
 
     /// <summary>
     /// The handler may have been written for an agent without a store, which never repeats a run, and merges all
@@ -98,11 +98,8 @@ internal sealed class StoredEventQueue : HandlerSource
     /// </summary>
     public bool MustSync { get; private set; }
 
-    /// <summary>Such an event waits for the table of kept events, with all events after it. Null for none.</summary>
+    /// <summary>An extension holds back such an event, with all events after it. Null for none.</summary>
     public Predicate<UserEvent>? Holds { get; set; }
-
-    /// <summary>The handler waits for the clock, or skips the events for which it has waited in vain.</summary>
-    public bool IsInDoubt => _doubtedAt is not null;
 
     /// <summary>The next events, as far as they are in memory.</summary>
     public IEnumerable<HandlerInvocation> Waiting => _waiting;
@@ -179,6 +176,8 @@ internal sealed class StoredEventQueue : HandlerSource
         (double)_waiting.Count / Limits.StoredQueueCountMax,
         (double)_size / SizeMax);
 
+    public override void Attach(HandlerQueue queue, AwakeHandlers awake) => IsOnce = queue.IsOnce;
+
     public override void Open(ReadOnlySpan<byte> progress, bool isWorker)
     {
         if (!IsOpening)
@@ -201,7 +200,7 @@ internal sealed class StoredEventQueue : HandlerSource
         IsOpening = false;
         Progress.Gaps.MoveTo(next);
         _resumed.UnionWith(Progress.Open.Keys);
-        _suspectCount = _resumed.Count > 0 ? JobSlot.BatchCountMax : 0;
+        _suspectCount = _resumed.Count > 0 ? BatchCountMax : 0;
         Cursor = _resumed.Count > 0 ? _resumed.Min : Progress.Next;
         _openedAt = Host.Now;
         Progress.RecordStart();
@@ -285,7 +284,7 @@ internal sealed class StoredEventQueue : HandlerSource
             return droppedCount;
         }
 
-        // The store compacts no job that a handler names, but a handler for all events would have got it.
+        // The store compacts no event that a handler names, but a handler for all events would have got it.
         foreach (EventFilter filter in Filters)
         {
             if (filter is { Type: "user" or "*", Name.IsEmpty: true })
@@ -421,8 +420,7 @@ internal sealed class StoredEventQueue : HandlerSource
     /// <summary>Whether <see cref="Begin"/> would take this result of <see cref="Peek"/>.</summary>
     public bool IsNext(HandlerInvocation invocation) => ReferenceEquals(_waiting.First?.Value, invocation);
 
-    /// <summary>Dequeues the results of <see cref="Peek"/> for a program that gets them with the running one.</summary>
-    public List<HandlerInvocation> Prefetch(int countMax, Predicate<HandlerInvocation> mayStart)
+    public override List<HandlerInvocation> Prefetch(int countMax, Predicate<HandlerInvocation> mayStart)
     {
         if (_suspectCount > 0)
         {
@@ -465,13 +463,11 @@ internal sealed class StoredEventQueue : HandlerSource
         return true;
     }
 
-    /// <summary>Puts back the event of the run that has begun, if it must wait for the clock.</summary>
-    public bool TryHold(HandlerInvocation invocation, ClockHold hold)
+    public override bool TryHold(HandlerInvocation invocation, ClockHold hold, out string? report)
     {
         UserEvent userEvent = (UserEvent)invocation.Event;
-
-        // The table of kept events brings its own again.
-        if (userEvent.Keep is not null)
+        report = _doubtedAt is null ? "waits with" : null;
+        if (hold.IsUrgent(userEvent))
         {
             return false;
         }
@@ -485,7 +481,8 @@ internal sealed class StoredEventQueue : HandlerSource
         long now = Host.Now;
         _doubtedAt ??= now;
         TimeSpan heldFor = TimeSpan.FromMilliseconds(now - _doubtedAt.Value);
-        LinkedListNode<HandlerInvocation>? passing = ClockHold.LetsKeptPass(heldFor) ? FindPassing(userEvent) : null;
+        LinkedListNode<HandlerInvocation>? passing =
+            ClockHold.LetsUrgentPass(heldFor) ? FindPassing(userEvent, hold) : null;
         if (passing is null && !hold.HoldsStored(userEvent, this, heldFor))
         {
             return false;
@@ -591,6 +588,8 @@ internal sealed class StoredEventQueue : HandlerSource
         return false;
     }
 
+    public override string PauseAfterInterruption(bool isLeaving) => isLeaving ? "for the next start" : Pause;
+
     /// <summary>The next runs of the events that have had a run, and wait for another one.</summary>
     public List<HandlerInvocation> FindRetries()
     {
@@ -643,14 +642,14 @@ internal sealed class StoredEventQueue : HandlerSource
         IsBehind = false;
     }
 
-    // The first kept event that passes no plain event of its name, which would later replace its version.
-    private LinkedListNode<HandlerInvocation>? FindPassing(UserEvent held)
+    // The first urgent event that passes no other event of its name, which would later undo its run.
+    private LinkedListNode<HandlerInvocation>? FindPassing(UserEvent held, ClockHold hold)
     {
         HashSet<ByteString> passed = [held.Name];
         for (LinkedListNode<HandlerInvocation>? node = _waiting.First; node is not null; node = node.Next)
         {
             UserEvent later = (UserEvent)node.Value.Event;
-            if (passed.Add(later.Name) && later.Keep is not null)
+            if (passed.Add(later.Name) && hold.IsUrgent(later))
             {
                 return node;
             }
@@ -683,7 +682,7 @@ internal sealed class StoredEventQueue : HandlerSource
         return _openedAt + (long)(pause / Math.Pow(2, Math.Max(found.InterruptedAge - 2, 0)));
     }
 
-    // As with a job, the third crash of a client is final: the event may be its cause.
+    // The third crash of a client is final: the event may be its cause.
     private int RetryCountMinAfter(RunOutcome outcome) => outcome switch
     {
         { IsDisconnected: true } => 2,

@@ -1,4 +1,5 @@
 using System;
+using Serf.Cluster.Marks;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

@@ -1,5 +1,6 @@
 using System;
 using System.Globalization;
+using Serf.Cluster.Marks;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
@@ -64,7 +65,7 @@ internal sealed record HistoryEntry(
     /// <summary>The entry belongs to a command. A run that is read from the store does not know that.</summary>
     public bool IsCommand { get; init; }
 
-    /// <inheritdoc cref="UserEvent.Rollout"/>
+    /// <inheritdoc cref="UserEvent.Series"/>
     public EventId Rollout { get; init; }
 
     /// <summary>Null unless the entry is a valid <see cref="RolloutEnd"/>.</summary>
@@ -155,7 +156,7 @@ internal sealed record HistoryEntry(
     public static HistoryEntry Of(UserEvent userEvent, long now)
     {
         HistoryEntry entry = OfAnyEvent(userEvent, now);
-        if (!userEvent.IsClosing)
+        if (userEvent.Marks.Role != EventRole.Closing)
         {
             return entry;
         }
@@ -177,21 +178,21 @@ internal sealed record HistoryEntry(
 
     private static HistoryEntry OfAnyEvent(UserEvent userEvent, long now) => new(
         userEvent.AcceptedAt != 0 ? userEvent.AcceptedAt : now,
-        userEvent switch
+        userEvent.Marks switch
         {
             { Files.IsFetchOnly: true } => Fetch,
             { Keep.Step: KeepStep.Attempt } => KeptAttempt,
             { Keep.Step: KeepStep.Record } => Kept,
             { Keep.Step: KeepStep.Deletion } => KeptDeletion,
-            _ => userEvent.Command is null ? Event : CommandEvent,
+            _ => userEvent.Marks.Command is null ? Event : CommandEvent,
         },
         userEvent.Name.ToString(),
         userEvent.Id,
         userEvent.Payload,
         userEvent.Origin.Sender)
     {
-        IsCommand = userEvent.Command is not null || userEvent.IsDeploy,
-        Rollout = userEvent.Rollout,
+        IsCommand = userEvent.Marks.Command is not null || userEvent.Marks.IsDeploy,
+        Rollout = userEvent.Series,
         Target = userEvent.Target?.ToString() ?? "",
         WholeTarget = userEvent.WholeTarget,
         DueAt = userEvent.DueAt,

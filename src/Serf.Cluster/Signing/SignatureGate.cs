@@ -79,7 +79,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     public Admission? Admit(UserEvent userEvent, long wallTime)
     {
         // A node that runs no commands passes the records of deploys on unchecked, like those of unprotected names.
-        if (userEvent.IsDeploy)
+        if (userEvent.Marks.IsDeploy)
         {
             return SignersOf(userEvent.Name, isCommand: true) is null ? null : IdentifyCommand(userEvent);
         }
@@ -94,14 +94,14 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     /// </summary>
     public void VerifyAhead(UserEvent userEvent)
     {
-        if (userEvent is { Signature: not null, Role: EventRole.Plain } && _signers.Of(userEvent.Name) is { } signers)
+        if (userEvent is { Signature: not null, IsPlain: true } && _signers.Of(userEvent.Name) is { } signers)
         {
             _verified[userEvent] = (signers, Verify(signers, userEvent.Signature, userEvent.Content));
         }
     }
 
     /// <summary>The event needs a signature, and has one that this node has not recorded.</summary>
-    public bool LacksRecordOf(UserEvent stored) => stored is { Signature: { } signature, Role: EventRole.Plain }
+    public bool LacksRecordOf(UserEvent stored) => stored is { Signature: { } signature, IsPlain: true }
         && used.Find(signature) is null && _signers.Of(stored.Name) is not null;
 
     /// <summary>Records the signature of a stored job, in case the previous agent has crashed before that.</summary>
@@ -121,7 +121,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     public Admission? AdmitArrival(UserEvent userEvent, long wallTime)
     {
         bool mayComeAsJob = userEvent.IsStored && MayBeJob(userEvent) && (userEvent.IsFetched || LacksQueue(userEvent));
-        mayComeAsJob |= userEvent is { IsStored: true, IsDelayed: true, Origin.IsKnown: false };
+        mayComeAsJob |= userEvent is { IsStored: true, Marks.IsDelayed: true, Origin.IsKnown: false };
         bool isNew = userEvent.Signature is { } signature && used.Find(signature) is null;
         return mayComeAsJob && isNew && _signers.Of(userEvent.Name) is { } signers
             ? Admit(signers, userEvent, JobPlaceOf(userEvent), wallTime)
@@ -301,6 +301,9 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     public bool IsUnsaved(HandlerInvocation invocation) =>
         invocation.Retry?.Number > file?.SavedCount || invocation.Event.Admission?.Number > file?.SavedCount;
 
+    /// <summary>As <see cref="Save"/>, but only if the run <see cref="IsUnsaved"/>.</summary>
+    public string? SaveFor(HandlerInvocation invocation) => IsUnsaved(invocation) ? Save() : null;
+
     /// <inheritdoc cref="ISignatureFile.Save"/>
     public string? Save() => file?.Save();
 
@@ -331,7 +334,7 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     }
 
     private static bool MayBeJob(UserEvent userEvent) =>
-        userEvent is { Role: EventRole.Plain, Origin: { Class: EventClass.Job or EventClass.Waiting, FirstTime: 0 } };
+        userEvent is { IsPlain: true, Origin: { Class: EventClass.Job or EventClass.Waiting, FirstTime: 0 } };
 
     // Stands for the position of a job that is not in the event store.
     private static ulong JobPlaceOf(UserEvent job) => (job.Id.Mixed >> 2) | SignatureUse.JobBit;

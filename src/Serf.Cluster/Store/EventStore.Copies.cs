@@ -41,7 +41,7 @@ internal sealed partial class EventStore
             foreach (UserEvent stored in events)
             {
                 ulong time = SentTimeOf(stored) ?? stored.LamportTime;
-                if (stored.Origin.Sender == sender && time < until && stored.Command is null)
+                if (stored.Origin.Sender == sender && time < until && !stored.Marks.IsNowOrNever)
                 {
                     own.Add(stored.At(time));
                 }

@@ -27,7 +27,7 @@ internal sealed partial class EventStore
 
     /// <summary>The sender of this event is told that it will run, which takes a disk.</summary>
     internal static bool IsOwnJob(UserEvent userEvent) =>
-        userEvent.IsOwn && (userEvent.Origin.Class == EventClass.Job || userEvent.IsDelayed);
+        userEvent.IsOwn && (userEvent.Origin.Class == EventClass.Job || userEvent.Marks.IsDelayed);
 
     /// <summary>As <see cref="Append"/>, but jobs of this node are not kept only in memory.</summary>
     /// <param name="refusal">Null, or the reason why those jobs have no position.</param>
@@ -72,5 +72,5 @@ internal sealed partial class EventStore
 
     // Without a store, an event that may be merged away does not wait for a disk, and it is no worse off with this one.
     private bool NeedsSync(UserEvent userEvent) => userEvent.IsOwn
-        && (!_options.IsDefault || userEvent is not { Coalesce: true, Role: EventRole.Plain } || IsOwnJob(userEvent));
+        && (!_options.IsDefault || userEvent is not { Coalesce: true, IsPlain: true } || IsOwnJob(userEvent));
 }

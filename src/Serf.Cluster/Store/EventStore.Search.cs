@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
@@ -41,7 +42,7 @@ internal sealed partial class EventStore
         EventId? found = null;
         HashSet<EventId> newer = [];
         HistoryFilter filter = new(since: 0, userEvent.Name);
-        ulong time = userEvent.Rollout == default ? userEvent.LamportTime : userEvent.Rollout.Time;
+        ulong time = userEvent.Series == default ? userEvent.LamportTime : userEvent.Series.Time;
         _chunks.Visit(BlockChecksums.BlockOf(time), ulong.MaxValue, (in StoreRecord record, ulong position) =>
         {
             if (EventRecord.TryRead(record, out EventRecord eventRecord))

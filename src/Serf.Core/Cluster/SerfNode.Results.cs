@@ -1,5 +1,4 @@
 using System;
-using Serf.Cluster.Handlers;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;

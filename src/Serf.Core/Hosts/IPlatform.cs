@@ -1,7 +1,6 @@
 using System;
 using Serf.Cluster;
 using Serf.Primitives;
-using Serf.Wire.Crypto;
 
 namespace Serf.Hosts;
 

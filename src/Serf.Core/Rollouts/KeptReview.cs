@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Members;
+using Serf.Deploys;
 using Serf.Deploys.Kept;
 using Serf.Primitives;
 using Serf.Primitives.Text;

@@ -3,7 +3,9 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Results;
+using Serf.Deploys;
 using Serf.Deploys.Records;
 
 namespace Serf.Rollouts;

@@ -1,7 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Results;
+using Serf.Deploys;
 using Serf.Deploys.Kept;
 using Serf.Deploys.Records;
 using Serf.Primitives;

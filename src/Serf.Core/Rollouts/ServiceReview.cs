@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
+using Serf.Deploys;
 using Serf.Deploys.Kept;
 using Serf.Deploys.Records;
 using Serf.Primitives;

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
 using Serf.Deploys.Turns;
 using Serf.Primitives;

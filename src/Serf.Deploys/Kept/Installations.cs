@@ -1,6 +1,5 @@
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Cluster.Handlers;
 using Serf.Deploys.Runs;
 using Serf.Deploys.Turns;
 using Serf.Primitives;

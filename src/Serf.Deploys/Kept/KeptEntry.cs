@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Deploys.Runs;
 using Serf.Primitives;
 using Serf.Wire.Messages;

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
 using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;

@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Files;
-using Serf.Cluster.Handlers;
+using Serf.Cluster.Marks;
 using Serf.Deploys.Runs;
 using Serf.Deploys.Turns;
 using Serf.Primitives;

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Marks;
 using Serf.Deploys.Runs;
 using Serf.Primitives;
 
@@ -96,7 +97,7 @@ internal sealed class DeployDirectories(ICommandHost? processes, Func<ByteString
         }
 
         // Until the version is kept, a pause may end, or somebody may finish the trial or resume the rollout.
-        return keptSerial < last.Keep.Serial;
+        return keptSerial < last.Keep!.Serial;
     }
 
     private void Remove(Predicate<Entry> isMeant)

@@ -1,5 +1,4 @@
 using System.Collections.Generic;
-using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Primitives.Text;

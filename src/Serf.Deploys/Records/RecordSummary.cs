@@ -1,6 +1,5 @@
 using System;
 using Serf.Cluster;
-using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
@@ -31,14 +30,14 @@ internal sealed record RecordSummary(ByteString Key, RunMark Mark, RecordState S
     public bool IsSlow { get; init; }
 
     public static string LabelOf(UserEvent batch) =>
-        batch is { IsDeploy: true, Details: { } details } ? details.Label : Shorten(batch.Payload);
+        batch is { IsDeploy: true, Details: { } details } ? details.Label : ShortText.Of(batch.Payload);
 
     public static RecordSummary Of(ByteString key, RecordedRun run, bool isRecent)
     {
         RecordSummary summary = new(key, run.Mark with { Sender = "" }, run.State) { IsRecent = isRecent };
         if (run.State == RecordState.Failed)
         {
-            string failure = Shorten(ByteText.ToBytes(run.Failure ?? ""));
+            string failure = ShortText.Of(ByteText.ToBytes(run.Failure ?? ""));
             string line = CauseIn(run.Output);
             summary = summary with { Failure = line.Length == 0 ? failure : $"{failure}: {line}" };
         }
@@ -69,15 +68,13 @@ internal sealed record RecordSummary(ByteString Key, RunMark Mark, RecordState S
 
     /// <summary>The start of its <see cref="CauseLine"/>.</summary>
     public static string CauseIn(ReadOnlySpan<byte> output) =>
-        Shorten(ByteText.ToBytes(CauseLine.Of(ByteText.FromBytes(output))));
+        ShortText.Of(ByteText.ToBytes(CauseLine.Of(ByteText.FromBytes(output))));
 
     public static string LastLineOf(ReadOnlySpan<byte> output)
     {
         output = output.TrimEnd(" \t\r\n"u8);
-        return Shorten(output[(output.LastIndexOf((byte)'\n') + 1)..]);
+        return ShortText.Of(output[(output.LastIndexOf((byte)'\n') + 1)..]);
     }
-
-    public static string Shorten(ReadOnlySpan<byte> text) => ShortText.Shorten(text);
 
     public void Write(ByteBuffer output)
     {

@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Persistence;
 using Serf.Deploys.Runs;
 using Serf.Primitives;

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Persistence;
 using Serf.Primitives;
 using Serf.Primitives.Text;

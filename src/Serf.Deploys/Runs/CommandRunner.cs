@@ -1,9 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Cluster.Delivery;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Signing;
 using Serf.Deploys.Records;
 using Serf.Primitives;
@@ -17,12 +17,15 @@ namespace Serf.Deploys.Runs;
 /// allows. A command has no checkpoint, so nothing starts it again, and only a migration waits for another command.
 /// On the handlers' thread.
 /// </summary>
+/// <param name="scheduler">Commands share its settings.</param>
 /// <param name="processes">Null if the host starts no commands.</param>
 /// <param name="kept">Returns the part that decides about deploys.</param>
 internal sealed class CommandRunner(
-    IHandlerObserver observer, IHandlerHost host, ICommandHost? processes, Func<KeptRuns> kept)
+    HandlerScheduler scheduler, IHandlerObserver observer, IHandlerHost host, ICommandHost? processes,
+    Func<KeptRuns> kept)
     : RunLauncher<CommandRun>(observer, host, processes)
 {
+    private readonly ICommandHost? _processes = processes;
     private readonly List<CommandRun> _runs = [];
     private readonly MigrationQueue _migrations = new();
 
@@ -31,12 +34,16 @@ internal sealed class CommandRunner(
     private readonly RecentSet<ulong> _stopped = new(Limits.RunWatchCountMax);
 
     /// <summary>The agent is shutting down. Running commands go on, and no other starts.</summary>
-    public bool IsClosed { get; set; }
-
-    private new ICommandHost? CommandHost => (ICommandHost?)base.CommandHost;
+    public bool IsClosed
+    {
+        get => field || scheduler.LeavesStored;
+        set;
+    }
 
     /// <summary>Records the rollouts of commands, and those of the scheduler's handlers.</summary>
-    public RunRecorder Records => field ??= new(Observer, Host, this, CommandHost);
+    public RunRecorder Records => field ??= new(Observer, Host, this, _processes);
+
+    public SignatureGate? Gate => scheduler.Gate;
 
     /// <summary>Starts a command for this node that has just arrived, or reports why not.</summary>
     public void Begin(HandlerInvocation invocation)
@@ -44,7 +51,7 @@ internal sealed class CommandRunner(
         UserEvent command = (UserEvent)invocation.Event;
         UserEvent? version = CheckRequest.NameIn(command) is { } name ? Records.VersionToCheck(name) : null;
         CommandRun run = new(command, version?.Health!.Check) { CheckedVersion = version };
-        string? rejection = Gate is null || CommandHost is null
+        string? rejection = Gate is null || _processes is null
             ? SignatureGate.NoCommands
             : CommandAdmission.RejectionAtBegin(run.Event, invocation.SelfName, _runs.Count);
         if (rejection is not null)
@@ -72,7 +79,7 @@ internal sealed class CommandRunner(
         }
         else if (!TrySkipFetch(run, failure))
         {
-            CommandHost!.Stop(run, failure);
+            _processes!.Stop(run, failure);
         }
     }
 
@@ -81,7 +88,7 @@ internal sealed class CommandRunner(
     {
         IsClosed = true;
         _ = EndMigrationWaits();
-        _runs.ForEach(run => CommandHost!.Stop(run, FailureText.Interrupted));
+        _runs.ForEach(run => _processes!.Stop(run, FailureText.Interrupted));
         Records.StopChecks();
     }
 
@@ -122,9 +129,10 @@ internal sealed class CommandRunner(
         ReportDeploy(script, hasFailed: !outcome.IsSuccess);
     }
 
-    protected override bool CopiesFiles(CommandRun script, HandlerInvocation invocation) => true;
+    protected override RunNeeds NeedsOf(CommandRun script, HandlerInvocation invocation) =>
+        script.Event.IsDeploy ? RunNeeds.Copies | RunNeeds.SyncedEnd : RunNeeds.Copies;
 
-    protected override bool InstallsVersion(CommandRun script, HandlerInvocation invocation) => script.Event.IsDeploy;
+    protected override TimeSpan AgeMaxOf(CommandRun script) => scheduler.Retries.AgeMax;
 
     protected override RunOutcome? Check(CommandRun script, HandlerInvocation invocation)
     {
@@ -184,7 +192,7 @@ internal sealed class CommandRunner(
             return;
         }
 
-        CommandHost!.MakeDirectory(script.Event.Id, script.Claim?.Files ?? [], (directory, error) =>
+        _processes!.MakeDirectory(script.Event.Id, script.Claim?.Files ?? [], (directory, error) =>
         {
             script.RunningInvocation = invocation.WithFilesIn(directory) with { Directory = directory };
             if (error is not null)
@@ -216,7 +224,8 @@ internal sealed class CommandRunner(
         StartProcess(script, invocation);
     }
 
-    protected override string FailureOfSave(string error) => FailureText.Refusal("cannot save the signature: " + error);
+    protected override string? SaveSignature(HandlerInvocation invocation) =>
+        Gate?.SaveFor(invocation) is { } error ? FailureText.Refusal("cannot save the signature: " + error) : null;
 
     protected override void GiveBack(CommandRun script, HandlerInvocation invocation)
     {
@@ -251,7 +260,7 @@ internal sealed class CommandRunner(
     // The check runs as it did after the deploy, but for a plain command, so no record and no tag changes.
     private void LaunchCheck(CommandRun run, HandlerInvocation invocation, UserEvent version)
     {
-        CheckDirectory directory = new(version, Observer, Host, CommandHost!, Records.Directories);
+        CheckDirectory directory = new(version, Observer, Host, _processes!, Records.Directories);
         run.CheckDirectory = directory;
         directory.Prepare(error =>
         {
@@ -274,7 +283,7 @@ internal sealed class CommandRunner(
     private void StartProcess(CommandRun run, HandlerInvocation invocation)
     {
         Log(run, LogLevel.Info, "starting");
-        CommandHost!.Start(run, invocation);
+        _processes!.Start(run, invocation);
     }
 
     private void StartNextMigration()
@@ -322,7 +331,7 @@ internal sealed class CommandRunner(
         }
         else if (run.RunningInvocation!.Directory is { } path && !Records.TryPassOnDirectory(run.RunningInvocation))
         {
-            CommandHost!.RemoveDirectory(path);
+            _processes!.RemoveDirectory(path);
         }
     }
 

@@ -1,49 +1,60 @@
 using System;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.Signing;
 using Serf.Deploys.Records;
 
 namespace Serf.Deploys.Runs;
 
 /// <summary>Adds commands, records and kept versions to a <see cref="HandlerScheduler"/>.</summary>
-internal sealed class DeployRules(HandlerTable table, IHandlerObserver observer, IHandlerHost host, ICommandHost? processes)
-    : IRunRules
+internal sealed class DeployRules : IRunRules
 {
-    public KeptRuns Kept => field ??= new(table, Records);
+    private readonly HandlerScheduler _scheduler;
 
-    public CommandRunner Commands => field ??= new(observer, host, processes, () => Kept);
+    /// <param name="processes">Null if the host starts no commands.</param>
+    public DeployRules(
+        HandlerScheduler scheduler, IHandlerObserver observer, IHandlerHost host, ICommandHost? processes)
+    {
+        _scheduler = scheduler;
+        Commands = new CommandRunner(scheduler, observer, host, processes, () => Kept!);
+        Kept = new KeptRuns(scheduler.Table, Records);
+    }
+
+    public CommandRunner Commands { get; }
 
     public RunRecorder Records => Commands.Records;
 
-    public int Count => Commands.Count;
+    public KeptRuns Kept { get; }
 
-    public bool IsSyncing => Commands.IsSyncing;
+    // The table of kept events brings its own again, and a rollout may be the repair of what is retried.
+    public bool IsUrgent(UserEvent userEvent) => userEvent.Keep is not null;
 
-    public SignatureGate? Gate { set => Commands.Gate = value; }
-
-    public TimeSpan AgeMax { set => Commands.AgeMax = value; }
-
-    public bool IsClosed { set => Commands.IsClosed = value; }
-
-    public static HandlerScheduler NewScheduler(
-        IHandlerObserver observer, IHandlerHost host, int queueDepthMax, ICommandHost? commandHost = null)
+    public RunNeeds NeedsOf(HandlerQueue queue, HandlerInvocation run)
     {
-        HandlerScheduler scheduler = new(observer, host, queueDepthMax, commandHost);
-        scheduler.Rules = new DeployRules(scheduler.Table, observer, host, commandHost);
-        return scheduler;
+        if (run.Event is not UserEvent userEvent)
+        {
+            return RunNeeds.None;
+        }
+
+        // After a power failure, the handler must not seem to have the version that it has begun to replace.
+        if (Kept.Concerns(queue, run))
+        {
+            return RunNeeds.Record | RunNeeds.Copies | RunNeeds.SyncedEnd;
+        }
+
+        // The files of a kept version must outlive any run.
+        RunNeeds needs = userEvent.Keep is null ? RunNeeds.None : RunNeeds.Copies;
+        return !queue.IsSupplied && userEvent.Rollout != default ? needs | RunNeeds.Record : needs;
     }
 
-    public void OnHandlersChanged() => Kept.OnHandlersChanged();
+    public RunOutcome? Check(HandlerQueue queue, HandlerInvocation run)
+    {
+        if (!queue.IsSupplied && run.Event is UserEvent userEvent && Records.Check(userEvent) is { } outdated)
+        {
+            return outdated;
+        }
 
-    public RunOutcome? Check(HandlerQueue queue, HandlerInvocation run) =>
-        (!queue.TakesJobs && run.Event is UserEvent userEvent ? Records.Check(userEvent) : null) ?? Kept.Check(queue, run);
-
-    // The steps of a rollout, and the versions of a kept name, are on the disk before each run.
-    public bool FitsBatch(HandlerQueue queue, HandlerInvocation run) =>
-        ((UserEvent)run.Event).Rollout == default && !Kept.Concerns(queue, run) && !run.IsRepeat && Kept.Check(queue, run) is null;
-
-    public bool Installs(HandlerQueue queue, HandlerInvocation run) => Kept.Concerns(queue, run);
+        return Kept.Check(queue, run);
+    }
 
     public Action? Record(HandlerQueue queue, HandlerInvocation run)
     {
@@ -59,48 +70,44 @@ internal sealed class DeployRules(HandlerTable table, IHandlerObserver observer,
     // The record of a batch is on the disk by now. That of a plain event does not wait for it.
     public void OnStarting(HandlerQueue queue, HandlerInvocation run)
     {
-        if (!queue.TakesJobs && run.Event is UserEvent plain && !RecordProbe.IsDurable(plain))
+        if (!queue.IsSupplied && run.Event is UserEvent plain && !RecordProbe.IsDurable(plain))
         {
             _ = Records.Begin(plain, run.IsRepeat);
         }
     }
 
-    public void OnEnding(HandlerQueue queue, HandlerInvocation run, in RunOutcome outcome) => KeptRuns.End(queue, run, outcome);
+    // The steps of a rollout, and the versions of a kept name, are on the disk before each run.
+    public bool FitsBatch(HandlerQueue queue, HandlerInvocation run) =>
+        (NeedsOf(queue, run) & RunNeeds.Record) == 0 && !run.IsRepeat && Kept.Check(queue, run) is null;
+
+    public void OnEnding(HandlerQueue queue, HandlerInvocation run, in RunOutcome outcome) =>
+        KeptRuns.End(queue, run, outcome);
 
     public void OnEnded(HandlerQueue queue, UserEvent userEvent, in RunOutcome outcome, bool isOver)
     {
-        if (!queue.TakesJobs)
+        if (!queue.IsSupplied)
         {
-            bool isLast = !RecordProbe.IsDurable(userEvent) || !table.Describe(userEvent).IsPending;
+            bool isLast = !RecordProbe.IsDurable(userEvent) || !_scheduler.Table.Describe(userEvent).IsPending;
             Records.End(userEvent, outcome, isOver, isLast);
         }
 
         Kept.Report(userEvent, isOver, hasFailed: !outcome.IsSuccess);
     }
 
-    public RunOutcome? EndOfFetch(HandlerQueue queue) => KeptRuns.HoldsUpLaterRollout(queue) ? KeptRuns.Replaced : null;
+    public void OnHandlersChanged() => Kept.OnHandlersChanged();
 
-    public void GiveBackFetches()
+    public void EndNeedlessFetches()
     {
         if (Commands.IsClosed)
         {
             Commands.GiveBackFetches();
         }
+
+        while (_scheduler.FindFetch(KeptRuns.HoldsUpLaterRollout) is { } queue)
+        {
+            _scheduler.EndFetch(queue, KeptRuns.Replaced);
+        }
     }
 
     public long Advance() => Math.Min(Records.Advance(), Commands.EndMigrationWaits());
-
-    public void End() => Commands.End();
-}
-
-internal static class DeploySchedulers
-{
-    extension(HandlerScheduler scheduler)
-    {
-        public KeptRuns Kept => ((DeployRules)scheduler.Rules).Kept;
-
-        public CommandRunner Commands => ((DeployRules)scheduler.Rules).Commands;
-
-        public RunRecorder Records => ((DeployRules)scheduler.Rules).Records;
-    }
 }

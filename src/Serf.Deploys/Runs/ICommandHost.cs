@@ -24,5 +24,4 @@ internal interface ICommandHost : IRunDirectories
     void ReplaceWorkers()
     {
     }
-
 }

@@ -1,5 +1,4 @@
 using Serf.Cluster;
-using Serf.Cluster.Handlers;
 using Serf.Primitives;
 
 namespace Serf.Deploys.Runs;

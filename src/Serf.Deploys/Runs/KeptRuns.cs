@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Deploys.Records;
 using Serf.Primitives;
 
@@ -48,7 +49,7 @@ internal sealed class KeptRuns
         foreach (HandlerInvocation waiting in stored.Waiting)
         {
             if (waiting.Event is UserEvent { Admission: null or { Rejection: null } } later
-                && later.Name == earlier.Name && later.Keep?.Serial > earlier.Keep.Serial)
+                && later.Name == earlier.Name && later.Keep?.Serial > earlier.Keep!.Serial)
             {
                 return true;
             }

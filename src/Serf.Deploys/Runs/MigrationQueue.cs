@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Primitives;
 

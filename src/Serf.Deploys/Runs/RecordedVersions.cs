@@ -1,7 +1,7 @@
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Cluster.Handlers;
+using Serf.Cluster.Marks;
 using Serf.Deploys.Records;
 using Serf.Primitives;
 
@@ -13,7 +13,7 @@ internal static class RecordedVersions
     {
         UserEvent deploy = run.Batch!;
         Invariant.Holds(deploy.Keep is not null, "only the run of a kept name has a version");
-        NodeVersion begun = new(VersionState.Running, deploy.Keep.Serial);
+        NodeVersion begun = new(VersionState.Running, deploy.Keep!.Serial);
 
         // A node that had the version already stays in service, whatever its check says.
         if (run.State == RecordState.Ok || !run.HasStarted)

@@ -1,6 +1,6 @@
 using System;
 using Serf.Cluster;
-using Serf.Cluster.Handlers;
+using Serf.Cluster.Marks;
 using Serf.Primitives;
 
 namespace Serf.Deploys.Runs;

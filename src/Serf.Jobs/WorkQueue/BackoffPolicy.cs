@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 

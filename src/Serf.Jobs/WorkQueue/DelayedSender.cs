@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Events;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store.Pipeline;
@@ -37,7 +38,7 @@ internal sealed class DelayedSender(
     {
         if (table.Journal is null)
         {
-            onCompleted(default, EventRejection.OfDelay("this agent has no event store"));
+            onCompleted(default, JobRejections.OfDelay("this agent has no event store"));
             return;
         }
 
@@ -92,7 +93,7 @@ internal sealed class DelayedSender(
             "this node has not heard from its cluster yet: it compares its clock with theirs before it delays a job"),
         ClockVerdict.Outvoted => new EventRejection(
             EventRejectionKind.Unfit,
-            $"{EventRejection.UndelayablePrefix}{JobDelays.DescribeOutvoted(error)}. {WrongClock.Advice}"),
+            $"{JobDelay.RejectionPrefix}{JobDelays.DescribeOutvoted(error)}. {WrongClock.Advice}"),
         _ => null,
     };
 
@@ -114,13 +115,17 @@ internal sealed class DelayedSender(
             SentAt = unsent.Origin.SentAt,
             Lifetime = LifetimeOf(call.Order.Lifetime, unsent.Delay),
         };
-        if (order.Key.IsEmpty)
+        if (!order.Key.IsEmpty)
         {
-            events.SendDelayed(order, (id, error) => End(new EventReceipt(id), error), now);
+            keyed.Send(order, End, now);
+        }
+        else if (events.RejectionOf(order) is { } refusal)
+        {
+            End(default, refusal);
         }
         else
         {
-            keyed.Send(order, End, now);
+            events.SendStored(events.WithMarks(order), (id, error) => End(new EventReceipt(id), error), now);
         }
 
         void End(EventReceipt receipt, EventRejection? error)
@@ -148,7 +153,7 @@ internal sealed class DelayedSender(
 
         if (ObstacleOf(unsent, hasKey) is { } obstacle)
         {
-            return EventRejection.OfDelay(obstacle);
+            return JobRejections.OfDelay(obstacle);
         }
 
         if (byClock is not null)
@@ -157,7 +162,7 @@ internal sealed class DelayedSender(
         }
 
         return unsent.Signature?.ExpiresAt <= unsent.DueAt
-            ? EventRejection.OfDelay("its signature expires before its time")
+            ? JobRejections.OfDelay("its signature expires before its time")
             : null;
     }
 

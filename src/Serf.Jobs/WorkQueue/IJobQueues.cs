@@ -1,9 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 
 namespace Serf.Jobs.WorkQueue;
@@ -217,7 +217,7 @@ internal sealed record JobInfo(
     /// <summary>See <see cref="Job.NextRunAt"/>.</summary>
     public long DueAt { get; init; } = Event.DueAt;
 
-    /// <inheritdoc cref="UserEvent.HasLargePayload"/>
+    /// <summary>Its payload is a file.</summary>
     public bool HasLargePayload { get; init; } = Event.HasLargePayload;
 
     /// <summary>The runs that have begun.</summary>

@@ -77,7 +77,7 @@ internal sealed class Job
     /// <inheritdoc cref="UserEvent.Files"/>
     public EventFiles? Files => Template.Files;
 
-    /// <inheritdoc cref="UserEvent.HasLargePayload"/>
+    /// <summary>Its payload is a file.</summary>
     public bool HasLargePayload => Template.HasLargePayload;
 
     public bool IsSigned => Template.Signature is not null;

@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
@@ -378,7 +379,7 @@ internal sealed class JobAttempts(NodeContext node, QueuePeers peers, JobTable t
         return new HandlerInvocation(admitted, Node.Name, Node.Tags)
         {
             Attempt = last.RunCount + 1,
-            Lease = new HeldLease(job, last.FailureCount) { Age = JobDoubt.AgeOf(job, Node, now) },
+            Grant = new HeldLease(job, last.FailureCount) { Age = JobDoubt.AgeOf(job, Node, now) },
             Retry = Node.Effects.Gate?.IdentifyRetry(admitted, last.Retry),
         };
     }

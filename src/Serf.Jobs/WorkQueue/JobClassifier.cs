@@ -44,11 +44,11 @@ internal sealed class JobClassifier(
 
     /// <summary>A command runs on every node that it selects, whatever queue has its name.</summary>
     public static bool CanBeJob(UserEvent userEvent) =>
-        userEvent is { Role: EventRole.Plain, Origin.FirstTime: 0 };
+        userEvent is { IsPlain: true, Origin.FirstTime: 0 };
 
     /// <summary>A copy from a provisional cluster waits too, for the members that lack its original.</summary>
     public static bool MayWait(UserEvent userEvent) => CanBeJob(userEvent)
-        || userEvent is { Command: null, Keep: null, IsClosing: false, Origin.Class: EventClass.Waiting };
+        || userEvent is { IsPlain: true, Origin.Class: EventClass.Waiting };
 
     /// <summary>The event under the ID that it has as a job.</summary>
     public static UserEvent OriginalOf(UserEvent waiting)
@@ -66,7 +66,7 @@ internal sealed class JobClassifier(
     /// <inheritdoc cref="IQueueDirectory.ClassOf"/>
     public EventClass ClassOf(UserEvent userEvent)
     {
-        if (userEvent is not { Command: null, Keep: null, IsClosing: false })
+        if (userEvent is not { IsPlain: true })
         {
             return EventClass.Unknown;
         }

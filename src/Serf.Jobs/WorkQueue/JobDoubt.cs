@@ -57,7 +57,7 @@ internal static class JobDoubt
         return now < knownSince + lifetime && now < job.LateSince + _lateMax;
     }
 
-    /// <returns>See <see cref="Cluster.Handlers.JobLease.Age"/>.</returns>
+    /// <returns>See <see cref="Handlers.JobLease.Age"/>.</returns>
     public static TimeSpan AgeOf(Job job, NodeContext node, Instant now)
     {
         bool isDoubtOver = job.LateSince != Instant.Never;

@@ -103,7 +103,7 @@ internal sealed class JobMarker(
             return default;
         }
 
-        bool isRoomy = (sent.Target?.Filters.Count ?? 0) + (sent.Rollout == default ? 0 : 1) < EventTarget.TagCountMax;
+        bool isRoomy = (sent.Target?.Filters.Count ?? 0) + (sent.Series == default ? 0 : 1) < EventTarget.TagCountMax;
         MarkSupport needed = isJob && isRoomy ? MarkSupport.AsTarget : MarkSupport.Full;
         if (KnownSupport >= needed && IsWellFormed(sent))
         {

@@ -1,9 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 

@@ -7,6 +7,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Replication;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 

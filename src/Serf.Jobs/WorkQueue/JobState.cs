@@ -1,6 +1,7 @@
 using System;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 

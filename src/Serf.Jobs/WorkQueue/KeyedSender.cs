@@ -131,7 +131,7 @@ internal sealed class KeyedSender(
 
         if (marker.ObstacleOfKey(unsent) is { } limit)
         {
-            call.Refuse(EventRejection.OfKey(limit));
+            call.Refuse(JobRejections.OfKey(limit));
             return;
         }
 
@@ -142,7 +142,26 @@ internal sealed class KeyedSender(
         }
 
         _unwritten.Add(own.Undelayed, []);
-        events.SendKeyed(order, own.Name, (id, error) => End(own.Undelayed, id, error, call.OnCompleted), now);
+        SendNew(order, own.Name, (id, error) => End(own.Undelayed, id, error, call.OnCompleted), now);
+    }
+
+    /// <param name="keyedName">The name with its <see cref="KeyMark"/>.</param>
+    private void SendNew(
+        in EventOrder order, ByteString keyedName, Action<EventId, EventRejection?> onCompleted, Instant now)
+    {
+        EventOrder keyed = order with { WireName = keyedName };
+        if (events.RejectionOf(order) is { } rejection)
+        {
+            onCompleted(default, rejection);
+        }
+        else if (events.ExcessOf(keyed) is > 0 and int excess)
+        {
+            onCompleted(default, JobRejections.OfKey($"the job is {excess} bytes too large to have a key"));
+        }
+        else
+        {
+            events.SendStored(keyed, onCompleted, now);
+        }
     }
 
     /// <returns>False unless a job holds the key, or is about to.</returns>
@@ -173,7 +192,7 @@ internal sealed class KeyedSender(
         {
             if (!isOver)
             {
-                call.Refuse(EventRejection.OfBusyKey($"job {dropped} was cancelled, but a worker may still run it"));
+                call.Refuse(JobRejections.OfBusyKey($"job {dropped} was cancelled, but a worker may still run it"));
                 return;
             }
 
@@ -193,7 +212,7 @@ internal sealed class KeyedSender(
 
         if (ObstacleOf(unsent) is { } obstacle)
         {
-            return EventRejection.OfKey(obstacle);
+            return JobRejections.OfKey(obstacle);
         }
 
         JobQueue? queue = table.Find(unsent.Name);
@@ -205,10 +224,10 @@ internal sealed class KeyedSender(
         // No queue is created for a job that would then be refused.
         if (marker.ObstacleOfKey(unsent) is { } limit)
         {
-            return EventRejection.OfKey(limit);
+            return JobRejections.OfKey(limit);
         }
 
-        EventRejection noQueue = EventRejection.OfKey(
+        EventRejection noQueue = JobRejections.OfKey(
             $"only a job can have a key, and this node knows no queue {GoText.Quote(unsent.Name.ToString())}. "
             + "Start a worker, or run 'serf queue -create'. To send a plain event, leave out the key");
         return registry.IsHandled(unsent.Name, queue) ? noQueue : noQueue with { Kind = EventRejectionKind.NoQueue };
@@ -284,7 +303,7 @@ internal sealed class KeyedSender(
 
         if (job is { State.Phase: JobPhase.Waiting } && job.ExpiresAt <= Node.WallTime)
         {
-            return EventRejection.OfBusyKey($"job {job.Id} is past its time limit, but has not ended");
+            return JobRejections.OfBusyKey($"job {job.Id} is past its time limit, but has not ended");
         }
 
         return null;

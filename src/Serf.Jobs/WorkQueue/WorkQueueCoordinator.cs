@@ -11,6 +11,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
@@ -401,6 +402,16 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue, IQueueDirecto
     public bool IsQueue(ByteString name) => _table.Find(name) is { IsDeclared: true };
 
     public bool IsJob(UserEvent unsent) => JobClassifier.CanBeJob(unsent) && Administration.IsQueue(unsent.Name);
+
+    // The configured limit is HashiCorp Serf's, which has no jobs.
+    public bool HasOwnSizeLimit(UserEvent unsent, int size, out string? error)
+    {
+        error = size > Limits.UserEventSizeMax
+            ? $"job exceeds limit of {Limits.UserEventSizeMax} bytes: it has {size} when encoded. A larger one needs "
+                + "an agent with an event store, and can have no -file"
+            : null;
+        return IsJob(unsent);
+    }
 
     public FinishedJobs FindFinishedJobs(List<OldFile> files) => Administration.FindFinishedJobs(files);
 

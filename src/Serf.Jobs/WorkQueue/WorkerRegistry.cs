@@ -5,6 +5,7 @@ using System.Runtime.InteropServices;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 
 namespace Serf.Jobs.WorkQueue;

@@ -5,6 +5,7 @@ using Serf.Cluster.Events;
 using Serf.Cluster.Files;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Signing;
+using Serf.Jobs;
 using Serf.Native.Node;
 using Serf.Primitives;
 

@@ -4,6 +4,7 @@ using System.Threading;
 using System.Threading.Tasks;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Marks;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 

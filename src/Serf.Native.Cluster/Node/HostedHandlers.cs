@@ -6,6 +6,8 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
+using Serf.Deploys;
+using Serf.Jobs;
 using Serf.Native.Front;
 using Serf.Primitives;
 

@@ -12,6 +12,7 @@ using Serf.Cluster.Signing;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Deploys.Runs;
 using Serf.Hosts;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Server;
@@ -20,7 +21,7 @@ namespace Serf.Native.Memory;
 
 /// <summary>The handler thread of a <see cref="MemoryAgent"/>, which is its node thread too.</summary>
 internal sealed class MemoryHandlers
-    : IClientRunHost, IClientRules, IHandlerThread, IHandlerLinkHost, IHandlerObserver
+    : IClientRunHost, IClientRules, IHandlerThread, IHandlerLinkHost, IJobObserver
 {
     private const long NanosecondsPerMillisecond = 1_000_000;
 
@@ -35,7 +36,8 @@ internal sealed class MemoryHandlers
     public MemoryHandlers(MemoryHost host, SerfNode node, MemoryStore store)
     {
         (_host, _node, _store) = (host, node, store);
-        Scheduler = DeployRules.NewScheduler(this, this, Limits.HandlerQueueDepthMax);
+        NodeHandlers handlers = new(this, this, Limits.HandlerQueueDepthMax);
+        (Scheduler, Deploys) = (handlers.Scheduler, handlers.Deploys);
         Scheduler.StoredEnd = store.Events.End;
         Scheduler.Table.Checkpoints = host.Machine.Checkpoints;
         Runs = new ClientRuns(this, this);
@@ -49,6 +51,8 @@ internal sealed class MemoryHandlers
     }
 
     public HandlerScheduler Scheduler { get; }
+
+    public DeployRules Deploys { get; }
 
     public ClientRuns Runs { get; }
 
@@ -160,7 +164,9 @@ internal sealed class MemoryHandlers
 
     void IHandlerLinkHost.Post(Action<Instant> work, bool canWait) => _host.Post(work);
 
-    void IHandlerObserver.RunOnWorkQueue(Action<IWorkQueue, Instant> work) =>
+    void IHandlerObserver.RunOnNode(Action<Instant> work) => _host.Post(work);
+
+    void IJobObserver.RunOnWorkQueue(Action<IWorkQueue, Instant> work) =>
         _host.Post(now => work(_node.Jobs.WorkQueue, now));
 
     void IHandlerObserver.ClaimFiles(FileClaim claim) => _host.Post(now => _node.Files.Claim(claim, now));

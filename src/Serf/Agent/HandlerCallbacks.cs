@@ -7,6 +7,7 @@ using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
@@ -20,7 +21,7 @@ namespace Serf.Agent;
 /// <param name="runOnDisk">See <see cref="IHandlerObserver.RunOnDisk"/>.</param>
 internal sealed class HandlerCallbacks(
     EventRouter router, AgentStore? store, Action<Action> runOnDisk, AgentNotices notices, ILog log, IMetrics metrics)
-    : IHandlerObserver
+    : IJobObserver
 {
     // While events arrive, it has work once a second.
     private readonly DiskWorker _background = new("progress", idleMilliseconds: 2000);
@@ -36,6 +37,8 @@ internal sealed class HandlerCallbacks(
     public void RunOnDisk(Action work) => runOnDisk(work);
 
     public void RunInBackground(Action work) => _background.Run(work);
+
+    public void RunOnNode(Action<Instant> work) => router.Loop.Post(work);
 
     public void RunOnWorkQueue(Action<IWorkQueue, Instant> work) =>
         router.Loop.Post(now => work(router.Node.Jobs.WorkQueue, now));

@@ -1,7 +1,6 @@
 using System;
 using Serf.Agent.Api;
 using Serf.Agent.Configuration;
-using Serf.Agent.Store;
 using Serf.Agent.Telemetry;
 using Serf.Host;
 using Serf.Hosts.History;

@@ -1,8 +1,10 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
+using Serf.Deploys;
 using Serf.Fixtures;
 using Serf.Primitives;
 using Serf.Wire.Messages;

@@ -1,6 +1,8 @@
 using System.Collections.Generic;
 using Serf.Cluster.Files;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;

@@ -2,6 +2,7 @@ using System;
 using System.Linq;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Xunit;

@@ -1,7 +1,9 @@
 using System;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
+using Serf.Deploys;
 using Serf.Fixtures;
 using Serf.Primitives;
 using Xunit;

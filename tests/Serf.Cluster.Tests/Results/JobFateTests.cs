@@ -4,6 +4,7 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Fixtures;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 using Serf.Simulation.Stores;
 using Xunit;

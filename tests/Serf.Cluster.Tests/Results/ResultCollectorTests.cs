@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;

@@ -16,6 +16,7 @@ using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Repair;
 using Serf.Cluster.Store.Replication;
 using Serf.Fixtures;
+using Serf.Jobs;
 using Serf.Jobs.WorkQueue;
 using Serf.Once;
 using Serf.Primitives;

@@ -2,6 +2,8 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Rollouts;
 using Serf.Simulation.Agents;

@@ -2,6 +2,7 @@ using System;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rollouts;

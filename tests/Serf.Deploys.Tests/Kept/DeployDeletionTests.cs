@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Simulation.Agents;

@@ -5,7 +5,9 @@ using System.Linq;
 using System.Text;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Marks;
 using Serf.Deploys.Kept;
+using Serf.Deploys.Runs;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 using Xunit;
@@ -58,12 +60,12 @@ public sealed class KeptTableTests
     [InlineData(false)]
     public void A_restart_does_not_change_whether_a_failed_handler_is_behind(bool awaitsRetry)
     {
-        KeptProgress progress = new();
+        KeptProgress progress = new HandlerProgress().Kept;
         progress.Add(_deploy, []).Version = new(VersionState.Failed, 7) { AwaitsRetry = awaitsRetry };
-        byte[] stored = new byte[KeptProgress.StoredSize];
+        byte[] stored = new byte[ProgressBlock.Size];
 
         progress.Write(stored);
-        progress.Read(stored);
+        progress = new(new StoredBlock(stored, mayBeErased: false));
 
         NodeVersion read = progress.Find(_deploy)!.Version;
         Assert.Equal((VersionState.Failed, awaitsRetry), (read.State, read.IsBehind(7)));

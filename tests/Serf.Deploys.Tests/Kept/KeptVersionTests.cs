@@ -4,6 +4,7 @@ using System.IO;
 using System.Linq;
 using System.Text;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Signing;
 using Serf.Deploys.Kept;
 using Serf.Primitives;
@@ -172,7 +173,7 @@ public sealed class KeptVersionTests
         Assert.Equal(["v3", "v2", "v1", "bad"], entry.Versions.Append(entry.LastDeploy!).Select(KeptEntry.LabelOf));
         Assert.Equal((true, "2", TimeSpan.FromSeconds(1)), (details.IsRollback, details.Batch, details.Pause));
         Assert.Equal(("true", entry.Versions[2].Keep!.Serial), (details.Health!.Check, details.FirstSerial));
-        Assert.Equal("sh deploy.sh"u8.ToArray(), entry.Record.Payload);
+        Assert.Equal("sh deploy.sh"u8.ToArray(), entry.Record!.Payload);
         Assert.Equal(stored, KeptTable.Format.Wrap(table.Encode()));
     }
 

@@ -1,4 +1,5 @@
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;

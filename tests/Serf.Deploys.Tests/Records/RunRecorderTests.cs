@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Persistence;
 using Serf.Deploys.Records;
 using Serf.Deploys.Runs;
@@ -30,7 +31,7 @@ public sealed class RunRecorderTests
         RecordTable earlier = new();
         earlier.Use(_name).Run = new() { Event = batch, State = isRecheck ? RecordState.Failed : RecordState.Ok };
         Agent agent = new();
-        RunRecorder records = new HandlerScheduler(agent, agent, queueDepthMax: 1).Records;
+        RunRecorder records = new DeployRules(new(agent, agent, queueDepthMax: 1), agent, agent, null).Records;
         StateFile file = new(new MemoryDirectory(), RecordTable.FileName, RecordTable.Format);
         _ = file.Read();
         Assert.Null(file.Replace(earlier.Encode()));

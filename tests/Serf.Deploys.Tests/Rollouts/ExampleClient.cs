@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Deploys.Kept;

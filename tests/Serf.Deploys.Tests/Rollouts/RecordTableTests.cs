@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Deploys.Records;
 using Serf.Fixtures;
 using Serf.Primitives;

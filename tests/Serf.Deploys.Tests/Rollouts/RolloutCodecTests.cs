@@ -4,6 +4,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Deploys.Records;
 using Serf.Primitives;
 using Serf.Rollouts;

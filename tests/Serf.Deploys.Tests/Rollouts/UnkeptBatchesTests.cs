@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Deploys.Records;
 using Serf.Primitives;
 using Xunit;

@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Cluster.Handlers;
+using Serf.Cluster.Marks;
 using Serf.Deploys.Runs;
 using Serf.Primitives;
 using Serf.Primitives.Text;

@@ -1,10 +1,10 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Cluster.Delivery;
 using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
 using Serf.Deploys.Runs;
@@ -118,7 +118,7 @@ public sealed class MigrationQueueTests
     [Fact]
     public void A_stop_ends_the_wait()
     {
-        _agent.Scheduler.Commands.Stop(BeginTwo(), "anna");
+        _agent.Commands.Stop(BeginTwo(), "anna");
 
         AssertSecondNeverStarts(FailureText.StoppedBeforeStart);
     }
@@ -127,7 +127,7 @@ public sealed class MigrationQueueTests
     public void A_stopped_migration_keeps_its_turn_until_its_process_has_ended()
     {
         BeginTwo();
-        _agent.Scheduler.Commands.Stop(_agent.Running[0].Event.Id, "anna");
+        _agent.Commands.Stop(_agent.Running[0].Event.Id, "anna");
         AssertRunning("a");
 
         _agent.End("a", Assert.Single(_agent.Stops));
@@ -138,7 +138,7 @@ public sealed class MigrationQueueTests
     public void A_stopping_agent_ends_the_wait()
     {
         BeginTwo();
-        _agent.Scheduler.Commands.IsClosed = true;
+        _agent.Commands.IsClosed = true;
 
         AssertSecondNeverStarts(FailureText.Refusal(FailureText.ShuttingDown));
     }
@@ -148,7 +148,7 @@ public sealed class MigrationQueueTests
     {
         BeginTwo();
         _agent.End("a");
-        _agent.Scheduler.Commands.IsClosed = true;
+        _agent.Commands.IsClosed = true;
 
         AssertRunning();
     }
@@ -185,7 +185,7 @@ public sealed class MigrationQueueTests
 
         _agent.End("a");
         AssertRunning();
-        Assert.Equal(0, _agent.Scheduler.Count);
+        Assert.Equal(0, _agent.Commands.Count);
         Assert.Empty(_agent.Directories);
     }
 
@@ -195,13 +195,18 @@ public sealed class MigrationQueueTests
 
         private readonly Queue<Action> _posted = new();
 
-        public Agent() => Scheduler = new(this, this, queueDepthMax: 100, this)
+        public Agent()
         {
-            Gate = new(SimSigner.Verify, new(new FileContent([]), null, StartedAt), null)
+            SignatureGate gate = new(SimSigner.Verify, new(new FileContent([]), null, StartedAt), null)
             {
                 Signers = new([]) { OfCommands = [new("anna", new(SimSigner.Key))] },
-            },
-        };
+            };
+            Scheduler = new(this, this, queueDepthMax: 100, this) { Gate = gate };
+            DeployRules rules = new(Scheduler, this, this, this);
+            (Scheduler.Rules, Commands) = (rules, rules.Commands);
+        }
+
+        public CommandRunner Commands { get; }
 
         public HandlerScheduler Scheduler { get; }
 
@@ -234,7 +239,7 @@ public sealed class MigrationQueueTests
             Signature signature = SimSigner.Sign(content, WallTime, Expires, SimSigner.Key);
             UserEvent sent = new(1, target.AddTo(signature.AddTo(RemoteCommand.EventName)), payload, false);
             sent.Admission = CommandAdmission.UseSignature(Scheduler.Gate!, sent, WallTime);
-            Scheduler.Commands.Begin(new(sent, ByteString.FromText("web1"), default!));
+            Commands.Begin(new(sent, ByteString.FromText("web1"), default!));
             return sent.Id;
         }
 

@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Primitives;
 using Serf.Rollouts;
 using Serf.Simulation.Agents;

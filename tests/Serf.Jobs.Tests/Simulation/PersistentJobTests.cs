@@ -24,7 +24,7 @@ public sealed class PersistentJobTests
         script.Start(1);
 
         Assert.Null(script.Finish());
-        Assert.InRange(jobs.Count(static job => job.Turns.Count > 1), 20, JobSlot.BatchCountMax);
+        Assert.InRange(jobs.Count(static job => job.Turns.Count > 1), 20, HandlerSource.BatchCountMax);
     }
 
     [Fact]

@@ -1,6 +1,8 @@
 using System;
 using System.Text;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
+using Serf.Deploys;
 using Serf.Rollouts;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Kept;

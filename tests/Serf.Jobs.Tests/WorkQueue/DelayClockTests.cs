@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Fixtures;
@@ -29,7 +30,7 @@ public sealed class DelayClockTests
         EventRejection? rejection = _mail.TrySend(_mail.Order(20)).Rejection;
         _mail.Sender.ClockError = 0;
 
-        Assert.StartsWith($"{EventRejection.UndelayablePrefix}this node's clock is {text} those", rejection?.Text);
+        Assert.StartsWith($"{JobDelay.RejectionPrefix}this node's clock is {text} those", rejection?.Text);
         Assert.Equal(EventRejectionKind.Unfit, rejection?.Kind);
         _mail.AssertPunctual(_mail.Send(20));
         Assert.Single(_mail.Runs);

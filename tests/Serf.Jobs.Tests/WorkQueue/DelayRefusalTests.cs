@@ -2,7 +2,9 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Signing;
+using Serf.Deploys;
 using Serf.Fixtures;
 using Serf.Primitives;
 using Serf.Wire.Messages;
@@ -126,7 +128,7 @@ public sealed class DelayRefusalTests
         EventRejection? rejection = _mail.TrySend(_mail.Order(2)).Rejection;
         _mail.Run(10);
 
-        Assert.StartsWith(EventRejection.UndelayablePrefix, rejection?.Text);
+        Assert.StartsWith(JobDelay.RejectionPrefix, rejection?.Text);
         Assert.Contains(cause, rejection!.Text, StringComparison.Ordinal);
         Assert.Empty(_mail.Runs);
         Assert.All(_mail.Cluster.Agents, static agent => Assert.Empty(agent.Host.Serf.Jobs.Queues.List(Queue, phase: null, 1)));

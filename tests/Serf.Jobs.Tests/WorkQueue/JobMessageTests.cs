@@ -1,10 +1,10 @@
 using System;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store.Format;
+using Serf.Jobs.Handlers;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Wire.Messages;

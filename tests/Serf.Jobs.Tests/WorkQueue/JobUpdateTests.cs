@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Fixtures;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 using Serf.Simulation.Stores;
 using Xunit;

@@ -8,6 +8,8 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Results;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Deploys.Runs;
+using Serf.Hosts;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Simulation.Handlers;
@@ -15,13 +17,14 @@ using Serf.Simulation.Handlers;
 namespace Serf.Simulation.Agents;
 
 /// <summary>The thread of the handlers and commands of a <see cref="SimAgent"/>.</summary>
-internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost, IHandlerObserver
+internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost, IJobObserver
 {
     private static readonly TimeSpan _orphanPollTime = TimeSpan.FromMilliseconds(1);
 
     private readonly SimAgent _agent;
     private readonly Lane _inbox;
     private readonly Lane _background;
+    private readonly NodeHandlers _handlers;
     private readonly HandlerScheduler _scheduler;
     private readonly WatchedWorkQueue _workQueue;
     private Instant _wakeAt = Instant.Never;
@@ -35,7 +38,8 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
         _inbox = Lane.ToThread(World, agent.Host);
         _background = Lane.ToDisk(World, agent.Host);
         _workQueue = new WatchedWorkQueue(agent);
-        _scheduler = DeployRules.NewScheduler(this, this, queueDepthMax: 64, this);
+        _handlers = new NodeHandlers(this, this, queueDepthMax: 64, this);
+        _scheduler = _handlers.Scheduler;
         _scheduler.ProcessCountMax = Machine.ProcessCountMax;
         _scheduler.StoredEnd = _end;
         _scheduler.Retries = Machine.Retries;
@@ -50,12 +54,16 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
     public HandlerMatcher Matcher { get; private set; } = new([], hasStore: false);
 
     /// <summary>A run is in progress, or has left a directory behind that no check can need.</summary>
-    public bool IsBusy => _scheduler.Count > 0 || _directoryCount != _scheduler.Records.Directories.Count;
+    public bool IsBusy => _handlers.Count > 0 || _directoryCount != Deploys.Records.Directories.Count;
 
     public bool IsSyncingDisks => _syncCount > 0;
 
     /// <summary>The thread has learned of the agent's signal.</summary>
     public bool IsDraining => _scheduler.LeavesStored;
+
+    public JobSlots Jobs => _handlers.Jobs;
+
+    public DeployRules Deploys => _handlers.Deploys;
 
     public ulong FirstNeeded => _scheduler.Table.FirstNeeded;
 
@@ -93,9 +101,9 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
         IsEnding = true;
         _scheduler.LeavesStored = true;
         _inbox.Drain();
-        _scheduler.End();
+        _handlers.End();
         Processes.KillCommands();
-        _scheduler.Records.Flush();
+        Deploys.Records.Flush();
         _scheduler.Table.Close();
     }
 
@@ -202,7 +210,9 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
 
     void IHandlerObserver.RunInBackground(Action work) => _background.Post(work);
 
-    void IHandlerObserver.RunOnWorkQueue(Action<IWorkQueue, Instant> work) => _agent.Post(now => work(_workQueue, now));
+    void IHandlerObserver.RunOnNode(Action<Instant> work) => _agent.Post(work);
+
+    void IJobObserver.RunOnWorkQueue(Action<IWorkQueue, Instant> work) => _agent.Post(now => work(_workQueue, now));
 
     void IHandlerObserver.ClaimFiles(FileClaim claim)
     {
@@ -251,7 +261,7 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
         }
         while (hasMore);
 
-        _scheduler.Records.Verify();
+        Deploys.Records.Verify();
         if (next != long.MaxValue)
         {
             wakeAt = Instant.Min(wakeAt, World.Now + TimeSpan.FromMilliseconds(Math.Max(next - Now, 1)));

@@ -5,6 +5,7 @@ using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 
 namespace Serf.Simulation.Agents;

@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster.Handlers;
+using Serf.Jobs.Handlers;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Nodes;
@@ -35,7 +36,8 @@ internal sealed class JobLeave(SimRun caller, Action onReturned)
 
     private void Leave()
     {
-        Agent.Handlers.Do(static scheduler => scheduler.EndsJobs = true);
+        JobSlots jobs = Agent.Handlers.Jobs;
+        Agent.Handlers.Post(() => jobs.IsEnding = true);
         Agent.Host.Leave(() => Agent.Host.Enter(ShutDown), retires: true);
     }
 

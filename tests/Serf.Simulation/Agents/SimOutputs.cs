@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Runtime.InteropServices;
 using Serf.Cluster;
 using Serf.Cluster.Results.Output;
+using Serf.Deploys;
 using Serf.Primitives;
 
 namespace Serf.Simulation.Agents;

@@ -1,6 +1,7 @@
 using System;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Simulation.Handlers;
 

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 
 namespace Serf.Simulation.Agents;

@@ -3,6 +3,8 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Marks;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;

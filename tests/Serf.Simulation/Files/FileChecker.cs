@@ -5,6 +5,7 @@ using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Reports;

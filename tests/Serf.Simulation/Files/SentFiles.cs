@@ -4,6 +4,8 @@ using System.IO.Hashing;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Files;
+using Serf.Cluster.Marks;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Nodes;

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 
@@ -158,7 +159,7 @@ internal sealed class DelayChecker : AgentObserver
         }
 
         // A failed write may still reach the disk, and a client with a key repeats its request.
-        if (job.Key is null && rejection.Text.StartsWith(EventRejection.UndelayablePrefix, StringComparison.Ordinal))
+        if (job.Key is null && rejection.Text.StartsWith(JobDelay.RejectionPrefix, StringComparison.Ordinal))
         {
             job.Refusal = rejection.Text;
         }

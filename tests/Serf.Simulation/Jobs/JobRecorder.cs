@@ -5,6 +5,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.History;
+using Serf.Jobs;
 using Serf.Primitives;
 using Serf.Simulation.Files;
 using Serf.Simulation.Nodes;

@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Jobs.Handlers;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Agents;

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Text;
 using Serf.Cluster;
+using Serf.Jobs;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Reports;

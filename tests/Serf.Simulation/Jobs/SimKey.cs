@@ -1,4 +1,5 @@
 using Serf.Cluster;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 
 namespace Serf.Simulation.Jobs;

@@ -1,8 +1,9 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster;
 using Serf.Cluster.Health;
+using Serf.Cluster.Marks;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Rollouts;

@@ -1,7 +1,9 @@
 using System;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Signing;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Rollouts;
@@ -37,7 +39,7 @@ internal sealed class KeptForger(SimCluster cluster, KeptSubject subject)
                 Send(other, "record replayed", old, subject.WireNameOf(old.Record!, old.Payload, now, SimSigner.Key, node));
                 break;
             case 2:
-                EventTarget foreign = later.Record!.With(later.Record.Details! with { Cluster = _otherCluster });
+                EventTarget foreign = later.Record!.With(later.Record!.Details! with { Cluster = _otherCluster });
                 Send(other, "record of another cluster", later, subject.WireNameOf(foreign, later.Payload, now, SimSigner.Key));
                 break;
             case 3:

@@ -1,5 +1,7 @@
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;

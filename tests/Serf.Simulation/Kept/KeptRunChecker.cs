@@ -4,6 +4,8 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
+using Serf.Deploys;
 using Serf.Deploys.Runs;
 using Serf.Primitives;
 using Serf.Simulation.Agents;

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
+using Serf.Deploys;
 using Serf.Deploys.Kept;
 using Serf.Primitives;
 using Serf.Simulation.Agents;

@@ -1,8 +1,9 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Rollouts;
 using Serf.Simulation.Agents;

@@ -1,7 +1,8 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Results;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Rollouts;
 using Serf.Simulation.Agents;

@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Rollouts;
 using Serf.Simulation.Agents;
 

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Results;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Simulation.Agents;

@@ -1,8 +1,9 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Signing;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 

@@ -1,5 +1,7 @@
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Rollouts;
 using Serf.Simulation.Agents;

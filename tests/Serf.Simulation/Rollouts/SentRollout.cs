@@ -1,6 +1,7 @@
 using System;
 using Serf.Cluster;
 using Serf.Cluster.Signing;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Rollouts;
 using Serf.Simulation.Agents;

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 

@@ -1,4 +1,6 @@
 using Serf.Cluster;
+using Serf.Cluster.Marks;
+using Serf.Deploys;
 using Serf.Primitives;
 
 namespace Serf.Simulation.Rollouts;

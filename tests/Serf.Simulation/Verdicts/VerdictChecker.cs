@@ -6,6 +6,7 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Commands;

@@ -1,6 +1,8 @@
 using System.Linq;
 using System.Text;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Tests.Agent.Handlers;
 using Serf.Wire.Messages;

@@ -3,7 +3,6 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
-using Serf.Deploys.Agent;
 using Serf.Deploys.Rollouts;
 using Serf.Primitives;
 using Xunit;

@@ -2,7 +2,6 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
-using Serf.Formats.Results;
 using Serf.Hosts.History;
 using Serf.Primitives;
 using Serf.Wire.Messages;

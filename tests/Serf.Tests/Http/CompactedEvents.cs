@@ -1,12 +1,10 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Agent.Store;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Store;
 using Serf.Hosts.History;
-using Serf.Primitives;
 
 namespace Serf.Tests.Http;
 

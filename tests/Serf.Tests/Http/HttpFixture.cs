@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text;
-using Serf.Agent.Store;
 using Serf.Agent.Telemetry;
 using Serf.Cluster;
 using Serf.Cluster.Members;

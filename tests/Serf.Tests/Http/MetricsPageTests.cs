@@ -4,7 +4,6 @@ using System.Linq;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Health;
 using Serf.Cluster.Members;
-using Serf.Http.Endpoints;
 using Serf.Http.Metrics;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

@@ -585,7 +585,7 @@ internal sealed class StoreWriter : NodePart
         {
             if (!userEvent.IsOwn)
             {
-                _dispatcher.RefuseIfCommand(userEvent, error!);
+                _dispatcher.OnUnwritten(userEvent, error!);
             }
         }
 

@@ -266,7 +266,7 @@ internal sealed class StoredDelivery
             UserEvent sent = store.Find(stored, []) ?? collision;
             return at => Send(
                 sent.WireName, sent.Payload, sent.Coalesce, sent.Origin.Lifetime, written, at, timeMin,
-                sentAt: sent.IsDelayed ? sent.Origin.SentAt : 0);
+                sentAt: sent.Marks.IsDelayed ? sent.Origin.SentAt : 0);
         });
     }
 

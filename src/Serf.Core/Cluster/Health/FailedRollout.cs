@@ -1,5 +1,6 @@
 using System.Collections.Generic;
 using Serf.Cluster.History;
+using Serf.Deploys;
 using Serf.Deploys.Records;
 using Serf.Primitives;
 using Serf.Primitives.Text;

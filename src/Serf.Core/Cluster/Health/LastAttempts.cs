@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.History;
 using Serf.Cluster.Persistence;
+using Serf.Deploys;
 using Serf.Deploys.Kept;
 using Serf.Primitives;
 using Serf.Primitives.Text;

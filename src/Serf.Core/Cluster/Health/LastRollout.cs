@@ -1,3 +1,4 @@
+using Serf.Deploys;
 using Serf.Deploys.Records;
 using Serf.Primitives;
 

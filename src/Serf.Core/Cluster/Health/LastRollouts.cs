@@ -2,7 +2,9 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Persistence;
+using Serf.Deploys;
 using Serf.Deploys.Records;
 using Serf.Primitives;
 

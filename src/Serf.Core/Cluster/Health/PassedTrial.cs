@@ -1,4 +1,5 @@
 using System;
+using Serf.Deploys;
 using Serf.Deploys.Kept;
 using Serf.Primitives;
 using Serf.Primitives.Text;

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.History;
+using Serf.Deploys;
 using Serf.Deploys.Kept;
 using Serf.Deploys.Records;
 using Serf.Jobs.WorkQueue;

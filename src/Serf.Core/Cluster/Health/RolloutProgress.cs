@@ -1,4 +1,5 @@
 using System;
+using Serf.Deploys;
 using Serf.Deploys.Records;
 using Serf.Primitives;
 using Serf.Wire.Messages;

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using Serf.Deploys;
 using Serf.Deploys.Kept;
 using Serf.Deploys.Turns;
 using Serf.Primitives;

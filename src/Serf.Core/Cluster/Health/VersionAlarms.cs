@@ -1,7 +1,9 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
+using Serf.Deploys;
 using Serf.Deploys.Kept;
 using Serf.Deploys.Records;
 using Serf.Deploys.Turns;

@@ -1,6 +1,8 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Swim.PushPull;

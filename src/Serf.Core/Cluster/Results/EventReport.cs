@@ -1,5 +1,6 @@
 using System.Collections.Generic;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Results;

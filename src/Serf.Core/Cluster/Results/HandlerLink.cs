@@ -7,8 +7,10 @@ using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
+using Serf.Deploys;
 using Serf.Deploys.Records;
 using Serf.Deploys.Runs;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
@@ -40,12 +42,14 @@ internal sealed class HandlerLink : ILocalHandlers, IRecordHost
         _stored = stored;
         _endSkipping = EndSkipping;
         Results = new HandlerResultStore(node, host, this, stored, gate) { FirstPosition = firstPosition };
-        node.Deploys.Kept.Requests.Tell = (names, isCurrent) => thread.Do(scheduler => scheduler.Kept.Update(
+        node.Deploys.Kept.Requests.Tell = (names, isCurrent) => thread.Do(_ => thread.Deploys.Kept.Update(
             names, isCurrent,
             (states, end) => host.Post(now => node.Deploys.Kept.Requests.Report(states, end, now), canWait: false)));
     }
 
     public HandlerResultStore Results { get; }
+
+    private DeployRules Deploys => _thread.Deploys;
 
     bool ILocalHandlers.IsEmpty => _thread.Matcher.IsEmpty;
 
@@ -59,7 +63,7 @@ internal sealed class HandlerLink : ILocalHandlers, IRecordHost
         RecordTable table = content.IsMissing || content.IsDamaged
             ? new RecordTable { HasUnrecordedPast = content.IsDamaged || Results.FirstPosition > 0 }
             : RecordTable.Decode(content.Body);
-        _thread.Do(scheduler => scheduler.Records.Open(file, table, boot, this));
+        _thread.Do(_ => Deploys.Records.Open(file, table, boot, this));
     }
 
     /// <summary>Passes an event to all handlers that match, or begins a command.</summary>
@@ -159,7 +163,7 @@ internal sealed class HandlerLink : ILocalHandlers, IRecordHost
     public void EndCommands(Instant now)
     {
         _node.Commands.Cut(now);
-        _thread.Do(static scheduler => scheduler.Commands.StopAll());
+        _thread.Do(_ => Deploys.Commands.StopAll());
     }
 
     void ILocalHandlers.Describe(UserEvent userEvent, Action<EventHandling> found) =>
@@ -169,14 +173,14 @@ internal sealed class HandlerLink : ILocalHandlers, IRecordHost
         Ask(scheduler => scheduler.Table.HasHandler(probe), found);
 
     void ILocalHandlers.FindRecord(EventId probe, Action<RecordAnswer?> found) => Ask<RecordAnswer?>(
-        scheduler => scheduler.Records.Answer(probe) with
+        _ => Deploys.Records.Answer(probe) with
         {
-            KeptSerial = scheduler.Kept.HighestSerial(probe),
+            KeptSerial = Deploys.Kept.HighestSerial(probe),
         },
         found);
 
     void ILocalHandlers.SummarizeRecords(Action<NodeSummary?> found) => Ask<NodeSummary?>(
-        scheduler => new(scheduler.Records.Summarize(), []) { MayLackRecords = scheduler.Records.MayLackRecords },
+        _ => new(Deploys.Records.Summarize(), []) { MayLackRecords = Deploys.Records.MayLackRecords },
         found);
 
     void IRecordHost.OnSaving(EventId id) => _host.Post(_ => Results.OnRecordSaving(id), canWait: false);
@@ -224,7 +228,7 @@ internal sealed class HandlerLink : ILocalHandlers, IRecordHost
         });
     }
 
-    void ILocalHandlers.Stop(EventId id, string signer) => _thread.Do(scheduler => scheduler.Commands.Stop(id, signer));
+    void ILocalHandlers.Stop(EventId id, string signer) => _thread.Do(_ => Deploys.Commands.Stop(id, signer));
 
     OutputHolder? ILocalHandlers.HolderOf(EventId id) => _thread.HolderOf(id);
 
@@ -292,7 +296,7 @@ internal sealed class HandlerLink : ILocalHandlers, IRecordHost
     private void BeginCommand(HandlerInvocation invocation)
     {
         _node.Commands.OnBegun((UserEvent)invocation.Event, _host.Now);
-        _thread.Do(scheduler => scheduler.Commands.Begin(invocation));
+        _thread.Do(_ => Deploys.Commands.Begin(invocation));
     }
 
     private void Ask<T>(Func<HandlerScheduler, T> question, Action<T> answered) => _thread.Do(scheduler =>

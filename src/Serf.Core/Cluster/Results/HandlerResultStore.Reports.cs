@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Deploys;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Results;

@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
+using Serf.Deploys;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Results;

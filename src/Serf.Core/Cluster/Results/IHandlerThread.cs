@@ -1,6 +1,7 @@
 using System;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Deploys.Runs;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Results;
@@ -19,6 +20,9 @@ internal interface IHandlerThread
     /// </summary>
     /// <returns>False if the host has ended its handlers.</returns>
     bool TryPass(HandlerInvocation invocation, bool isMerging);
+
+    /// <summary>Only for the work that <see cref="Do"/> gets.</summary>
+    DeployRules Deploys { get; }
 
     void Do(Action<HandlerScheduler> work);
 

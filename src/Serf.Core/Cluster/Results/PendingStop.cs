@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Marks;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Results;

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using Serf.Cluster.Marks;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Results;
@@ -54,7 +55,7 @@ internal sealed class RunOrder
         return newer.Count > 0 ? newer[^1].Event.Id : null;
     }
 
-    /// <summary>See <see cref="UserEvent.IsOutdatedBy"/>.</summary>
+    /// <summary>See <see cref="EventRoles.IsOutdatedBy"/>.</summary>
     public List<Place> NewerThan(UserEvent userEvent) =>
         _byName.GetValueOrDefault(userEvent.Name, []).FindAll(other => userEvent.IsOutdatedBy(other.Event));
 

@@ -2,11 +2,11 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Cluster.Delivery;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
 using Serf.Deploys.Rollouts;
+using Serf.Deploys.Runs;
 using Serf.Jobs.Results;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
@@ -372,7 +372,7 @@ internal sealed class HistorySubscriptions(IPastEvents past, IHostClock clock, S
 
             if (entry is { Unchecked: { } userEvent, Signer: "" } && gate is not null)
             {
-                entry = entry with { Signer = EventDispatcher.Review(gate, userEvent, entry.At)?.Signer?.Name ?? "" };
+                entry = entry with { Signer = DeployDelivery.Review(gate, userEvent, entry.At)?.Signer?.Name ?? "" };
             }
 
             if (_authors.Admits(entry) && IsWanted(entry))

@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Store;
-using Serf.Primitives;
 
 namespace Serf.Hosts.History;
 

@@ -4,6 +4,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
+using Serf.Deploys;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Server;

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Health;
+using Serf.Deploys;
 using Serf.Deploys.Kept;
 using static Serf.Rollouts.Verdicts.ServerFailure;
 

@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
+using Serf.Deploys;
 using Serf.Deploys.Kept;
 using Serf.Primitives.Text;
 using static Serf.Rollouts.Verdicts.ServerFailure;

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Health;
 using Serf.Cluster.Results;
+using Serf.Deploys;
 using Serf.Deploys.Kept;
 using Serf.Primitives.Text;
 using static Serf.Rollouts.Verdicts.ServerFailure;

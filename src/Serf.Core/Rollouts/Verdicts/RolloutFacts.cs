@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Deploys;
 using Serf.Deploys.Kept;
 
 namespace Serf.Rollouts.Verdicts;

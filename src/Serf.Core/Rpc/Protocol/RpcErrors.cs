@@ -1,8 +1,9 @@
 using System;
-using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store.Pipeline;
+using Serf.Jobs;
 
 namespace Serf.Rpc.Protocol;
 
@@ -53,7 +54,7 @@ internal static class RpcErrors
         ("too many queries are open", RpcErrorKind.Overload),
         ("too many calls wait for votes", RpcErrorKind.Overload),
         ("this node has not heard from its cluster yet", RpcErrorKind.Overload),
-        (EventRejection.BusyKeyPrefix, RpcErrorKind.Overload),
+        (JobRejections.BusyKeyPrefix, RpcErrorKind.Overload),
         (StoredDelivery.Stopping, RpcErrorKind.Overload),
         (RpcNames.NotJoined, RpcErrorKind.Overload),
         (RpcNames.UnsupportedCommand, RpcErrorKind.MissingFeature),
@@ -63,8 +64,8 @@ internal static class RpcErrors
         ("no live member has an event store", RpcErrorKind.MissingFeature),
         ("the agent cannot vote", RpcErrorKind.MissingFeature),
         ("an event for some nodes only needs", RpcErrorKind.MissingFeature),
-        (EventRejection.UnusableKeyPrefix, RpcErrorKind.MissingFeature),
-        (EventRejection.UndelayablePrefix, RpcErrorKind.MissingFeature),
+        (JobRejections.UnusableKeyPrefix, RpcErrorKind.MissingFeature),
+        (JobDelay.RejectionPrefix, RpcErrorKind.MissingFeature),
         ("no member is named", RpcErrorKind.BadTarget),
         ("no member matches", RpcErrorKind.BadTarget),
         (RpcNames.NotReady, RpcErrorKind.NotReady),

@@ -10,6 +10,7 @@ using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
 using Serf.Coordinates;
 using Serf.Deploys.Kept;
+using Serf.Jobs.Handlers;
 using Serf.Jobs.WorkQueue;
 using Serf.Once;
 using Serf.Primitives;

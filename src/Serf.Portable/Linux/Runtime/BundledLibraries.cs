@@ -1,4 +1,3 @@
-using Serf.Linux.Interop;
 using Serf.Linux.Portable;
 using Serf.Primitives;
 

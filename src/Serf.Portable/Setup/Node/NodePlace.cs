@@ -1,5 +1,4 @@
 using System.IO;
-using Serf.Cli;
 
 namespace Serf.Setup.Node;
 

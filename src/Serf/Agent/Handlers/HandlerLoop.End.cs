@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Threading;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Jobs.Handlers;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
 
@@ -90,7 +91,7 @@ internal sealed partial class HandlerLoop
             HasTimeout = queue.Running is { } run
                 && (queue.OptionsFor(run).Timeout?.TotalMilliseconds ?? timeoutMilliseconds) > 0,
             WithFiles = queue.Claim?.Event.Id,
-            Queues = queue.SlotNumber == 0 ? queue.Slot?.Names : null,
+            Queues = queue is { IsSupplied: true, SlotNumber: 0 } ? queue.Source?.Names : null,
         });
     }
 
@@ -142,14 +143,14 @@ internal sealed partial class HandlerLoop
             }
         }
 
-        return Scheduler.IsSyncing;
+        return Handlers.IsSyncing;
     }
 
     private void Show(long now)
     {
         Volatile.Write(ref _firstNeeded, Table.FirstNeeded);
         Volatile.Write(ref _droppedCount, LossCount);
-        _isRunning = Scheduler.Count > 0;
+        _isRunning = Handlers.Count > 0;
         if (IsChanged && now >= _shownAt + ShownMilliseconds)
         {
             UpdateStates(now);
@@ -200,7 +201,7 @@ internal sealed partial class HandlerLoop
         {
         }
 
-        Scheduler.End();
+        Handlers.End();
         _extension.KillProcesses();
         _running.ForEach(process => process.Release());
         _running.Clear();

@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster.Handlers;
+using Serf.Jobs.Handlers;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
 using Serf.Primitives;

@@ -6,7 +6,7 @@ using Serf.Agent.Handlers.Output;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
-using Serf.Formats.Results;
+using Serf.Jobs.Handlers;
 using Serf.Linux.Interop;
 using Serf.Linux.Portable;
 using Serf.Linux.Processes;

@@ -6,7 +6,9 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Results;
 using Serf.Cluster.Store;
 using Serf.Deploys.Agent;
+using Serf.Deploys.Runs;
 using Serf.Jobs.Agent;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
@@ -32,7 +34,7 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
 
     /// <exception cref="SerfException">The system is out of file descriptors.</exception>
     public HandlerRunner(
-        IHandlerObserver observer, int processCountMax = Limits.HandlerCountMax,
+        IJobObserver observer, int processCountMax = Limits.HandlerCountMax,
         int queueDepthMax = Limits.HandlerQueueDepthMax)
     {
         _observer = observer;
@@ -184,6 +186,8 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
         _thread?.Join();
         _inbox.Dispose();
     }
+
+    DeployRules IHandlerThread.Deploys => Loop.Handlers.Deploys;
 
     OutputHolder? IHandlerThread.HolderOf(EventId id) => Loop.Holders.Find(id);
 

@@ -1,4 +1,4 @@
-using Serf.Cluster.Handlers;
+using Serf.Hosts;
 
 namespace Serf.Agent.Handlers;
 
@@ -9,7 +9,7 @@ internal interface ILoopExtension
     bool HasProcesses { get; }
 
     /// <summary>Called once, while the loop is made.</summary>
-    HandlerScheduler NewScheduler(HandlerLoop loop, int queueDepthMax);
+    NodeHandlers NewHandlers(HandlerLoop loop, int queueDepthMax);
 
     /// <summary>Called for each process of the loop, before its outcome is reported.</summary>
     void OnEnded(HandlerProcess process);

@@ -4,6 +4,7 @@ using System.Threading;
 using Serf.Cluster;
 using Serf.Cluster.Health;
 using Serf.Cluster.History;
+using Serf.Deploys;
 using Serf.Host;
 using Serf.Primitives;
 

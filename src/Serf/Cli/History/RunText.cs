@@ -1,8 +1,8 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cli.Results;
-using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Results;
 using Serf.Primitives.Text;
 

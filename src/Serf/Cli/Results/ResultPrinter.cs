@@ -9,7 +9,6 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Formats.Json;
-using Serf.Formats.Results;
 using Serf.Jobs.Cli;
 using Serf.Linux.Runtime;
 using Serf.Primitives;

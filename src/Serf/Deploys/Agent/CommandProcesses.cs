@@ -7,6 +7,8 @@ using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Deploys.Runs;
+using Serf.Hosts;
+using Serf.Jobs.Handlers;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
 using Serf.Primitives.Diagnostics;
@@ -18,7 +20,7 @@ namespace Serf.Deploys.Agent;
 /// What the commands of <c>serf run</c> need beyond a handler's process. Handler thread, unless a member says
 /// otherwise.
 /// </summary>
-internal sealed class CommandProcesses(IHandlerObserver observer, HandlerInbox inbox) : ICommandHost, ILoopExtension
+internal sealed class CommandProcesses(IJobObserver observer, HandlerInbox inbox) : ICommandHost, ILoopExtension
 {
     // The runner logs each command itself, and a metric for each would grow without limit.
     private static readonly ProcessRules _commandRules =
@@ -77,14 +79,14 @@ internal sealed class CommandProcesses(IHandlerObserver observer, HandlerInbox i
     /// <param name="isLeaving">Receives each command that is such a client, on the handler thread.</param>
     public void Close(Action<EventId> isLeaving) => inbox.Post(() =>
     {
-        Loop.Scheduler.Commands.IsClosed = true;
+        Loop.Handlers.Deploys.Commands.IsClosed = true;
         CommandsThatRun(AgentWaiters.IsLeave).ForEach(process => isLeaving(((CommandRun)process.Script).Event.Id));
     });
 
-    HandlerScheduler ILoopExtension.NewScheduler(HandlerLoop loop, int queueDepthMax)
+    NodeHandlers ILoopExtension.NewHandlers(HandlerLoop loop, int queueDepthMax)
     {
         Loop = loop;
-        return DeployRules.NewScheduler(observer, loop, queueDepthMax, commandHost: this);
+        return new NodeHandlers(observer, loop, queueDepthMax, commandHost: this);
     }
 
     void ILoopExtension.OnEnded(HandlerProcess process)
@@ -95,7 +97,7 @@ internal sealed class CommandProcesses(IHandlerObserver observer, HandlerInbox i
         }
     }
 
-    void ILoopExtension.BeginDrain() => Loop.Scheduler.Commands.StopAll();
+    void ILoopExtension.BeginDrain() => Loop.Handlers.Deploys.Commands.StopAll();
 
     // The agent has not waited for them, after a second signal for example.
     void ILoopExtension.KillProcesses()
@@ -110,7 +112,7 @@ internal sealed class CommandProcesses(IHandlerObserver observer, HandlerInbox i
         _guard.Stop();
     }
 
-    void ILoopExtension.Flush() => Loop.Scheduler.Records.Flush();
+    void ILoopExtension.Flush() => Loop.Handlers.Deploys.Records.Flush();
 
     void ICommandHost.ReplaceWorkers() => Loop.ReplaceWorkers();
 

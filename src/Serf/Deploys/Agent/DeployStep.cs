@@ -1,6 +1,7 @@
 using System;
 using System.Globalization;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Linux.Processes;
 
 namespace Serf.Deploys.Agent;

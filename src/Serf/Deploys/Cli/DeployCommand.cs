@@ -7,6 +7,7 @@ using Serf.Cli.Files;
 using Serf.Cli.Parsing;
 using Serf.Cli.Signing;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Deploys.Cli.Kept;
 using Serf.Deploys.Cli.Rollouts;
 using Serf.Deploys.Cli.Run;

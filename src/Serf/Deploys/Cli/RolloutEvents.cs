@@ -5,7 +5,7 @@ using Serf.Cli.Events;
 using Serf.Cli.Parsing;
 using Serf.Cli.Results;
 using Serf.Cli.Signing;
-using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Results;
 using Serf.Deploys.Cli.Kept;
 using Serf.Deploys.Cli.Rollouts;

@@ -5,6 +5,8 @@ using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
+using Serf.Jobs;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 
 namespace Serf.Formats.Json;

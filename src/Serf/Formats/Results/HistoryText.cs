@@ -1,5 +1,6 @@
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Deploys;
 using Serf.Deploys.Formats;
 using Serf.Formats.Json;
 using Serf.Primitives.Text;

@@ -3,6 +3,8 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
+using Serf.Deploys;
 using Serf.Formats.Json;
 using Serf.Primitives;
 using Serf.Primitives.Text;

@@ -3,12 +3,14 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Deploys.Http;
 using Serf.Formats.Json;
+using Serf.Jobs;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
@@ -302,12 +304,12 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
     {
         if (request.KeyCount > 1)
         {
-            return HttpError.Of(EventRejection.OfKey("the header Idempotency-Key comes twice"));
+            return HttpError.Of(JobRejections.OfKey("the header Idempotency-Key comes twice"));
         }
 
         if (request.KeyCount == 1 && request.Key.Span is [] or [(byte)'"', (byte)'"'])
         {
-            return HttpError.Of(EventRejection.OfKey("the header Idempotency-Key is empty"));
+            return HttpError.Of(JobRejections.OfKey("the header Idempotency-Key is empty"));
         }
 
         return null;

@@ -5,6 +5,8 @@ using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
+using Serf.Deploys;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 
 namespace Serf.Http.Endpoints;

@@ -1,12 +1,11 @@
 using System;
 using System.Collections.Generic;
 using System.Text;
-using Serf.Agent.Store;
 using Serf.Cluster;
-using Serf.Cluster.Delivery;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
+using Serf.Deploys.Runs;
 using Serf.Formats.Json;
 using Serf.Hosts.History;
 using Serf.Primitives;
@@ -162,7 +161,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
 
     /// <returns>Null if the event needs no signature.</returns>
     public Admission? AdmissionOf(UserEvent userEvent) =>
-        Gate is null ? null : EventDispatcher.Review(Gate, userEvent, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        Gate is null ? null : DeployDelivery.Review(Gate, userEvent, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
 
     /// <summary>A record about events that the client has missed. Valid until the next call.</summary>
     /// <param name="lostCount">0 if it is not known.</param>

@@ -2,6 +2,8 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
+using Serf.Deploys;
 using Serf.Formats.Json;
 using Serf.Primitives;
 

@@ -1,7 +1,8 @@
 using System;
-using Serf.Agent.Store;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Signing;
+using Serf.Deploys;
 using Serf.Hosts.History;
 using Serf.Primitives;
 using Serf.Rpc.Server;

@@ -4,7 +4,6 @@ using System.Globalization;
 using System.Linq;
 using Serf.Agent.Api;
 using Serf.Agent.Telemetry;
-using Serf.Cluster.Handlers;
 using Serf.Cluster.Health;
 using Serf.Cluster.Members;
 using Serf.Deploys.Http;

@@ -1,6 +1,7 @@
 using System;
 using Serf.Agent.Handlers;
 using Serf.Cluster.Handlers;
+using Serf.Jobs.Handlers;
 using Serf.Linux.Processes;
 using Serf.Primitives.Diagnostics;
 
@@ -29,7 +30,7 @@ internal sealed class JobProcesses(HandlerLoop loop, IHandlerObserver observer, 
     /// </summary>
     public void End() => inbox.Post(() =>
     {
-        loop.Scheduler.EndsJobs = true;
+        loop.Handlers.Jobs.IsEnding = true;
         loop.Clients.CancelAll();
         loop.Processes
             .FindAll(process => process.Script is HandlerQueue { TakesJobs: true } queue && !IsLeaving(queue))

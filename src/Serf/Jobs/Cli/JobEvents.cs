@@ -4,6 +4,7 @@ using Serf.Cli.Client;
 using Serf.Cli.Events;
 using Serf.Cli.Parsing;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Formats.Json;
 using Serf.Primitives;
 using Serf.Primitives.Text;

@@ -1,7 +1,7 @@
 using System.Collections.Generic;
 using Serf.Cli.Formatting;
-using Serf.Cluster.Handlers;
 using Serf.Cluster.Health;
+using Serf.Jobs.Handlers;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives.Text;
 

@@ -1,8 +1,8 @@
 using System;
 using System.Collections.Generic;
 using System.Text.Unicode;
-using Serf.Cluster.Handlers;
 using Serf.Formats.Json;
+using Serf.Jobs.Handlers;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;

@@ -2,6 +2,8 @@ using System;
 using Serf.Cluster;
 using Serf.Cluster.Health;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
+using Serf.Deploys;
 using Serf.Primitives;
 using Xunit;
 

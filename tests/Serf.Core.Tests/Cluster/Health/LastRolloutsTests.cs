@@ -1,6 +1,7 @@
 using System;
 using Serf.Cluster;
 using Serf.Cluster.Health;
+using Serf.Deploys;
 using Serf.Primitives;
 using Xunit;
 

@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Health;
 using Serf.Cluster.Members;
+using Serf.Deploys;
 using Serf.Deploys.Kept;
 using Serf.Deploys.Records;
 using Serf.Deploys.Turns;

@@ -1,6 +1,4 @@
 using Serf.Agent.Handlers;
-using Serf.Deploys.Agent;
-using Serf.Tests.Deploys;
 using Xunit;
 
 namespace Serf.Tests.Agent.Handlers;

@@ -4,6 +4,7 @@ using System.Threading;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 using Xunit;

@@ -8,6 +8,7 @@ using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Fixtures;
+using Serf.Jobs.Handlers;
 using Serf.Primitives;
 using Serf.Swim.Membership;
 using Serf.Wire.Messages;

@@ -5,13 +5,15 @@ using System.Linq;
 using System.Threading;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Jobs.Handlers;
+using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Xunit;
 
 namespace Serf.Tests.Agent.Handlers;
 
 /// <summary>Keeps what a runner reports and waits, for a bounded time, for what a test expects.</summary>
-internal sealed class RecordingObserver : IHandlerObserver, ILog
+internal sealed class RecordingObserver : IJobObserver, ILog
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
@@ -57,6 +59,10 @@ internal sealed class RecordingObserver : IHandlerObserver, ILog
     public void ReadStored(StoredEventQueue queue, ulong position) => Reading?.Invoke(queue, position);
 
     public void Write(LogLevel level, string text) => Report(level, text);
+
+    public void RunOnWorkQueue(Action<IWorkQueue, Instant> work)
+    {
+    }
 
     public void Report(LogLevel level, string text)
     {

@@ -4,6 +4,7 @@ using Serf.Agent.Health;
 using Serf.Cluster;
 using Serf.Cluster.Health;
 using Serf.Cluster.History;
+using Serf.Deploys;
 using Serf.Primitives;
 using Xunit;
 

@@ -4,6 +4,7 @@ using System.Linq;
 using System.Text;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Store.Format;
 using Serf.Host;
 using Serf.Hosts.History;

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Agent.Store;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Host;

@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Agent.Store;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Hosts.History;

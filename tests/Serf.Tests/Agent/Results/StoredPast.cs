@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.Text;
-using Serf.Agent.Store;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Store;

@@ -5,6 +5,7 @@ using Serf.Cli.History;
 using Serf.Cli.Results;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Formats.Results;
 using Serf.Primitives.Text;
 

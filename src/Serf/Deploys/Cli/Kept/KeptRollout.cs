@@ -10,6 +10,7 @@ using Serf.Cli.Results;
 using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Results;
 using Serf.Deploys.Cli.Rollouts;
 using Serf.Deploys.Cli.Run;

@@ -7,6 +7,7 @@ using Serf.Cli.Formatting;
 using Serf.Cli.Results;
 using Serf.Cli.Signing;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Deploys.Cli.Rollouts;
 using Serf.Deploys.Cli.Run;
 using Serf.Primitives;

@@ -9,6 +9,7 @@ using Serf.Cli.Results;
 using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Results;
 using Serf.Deploys.Cli.Run;
 using Serf.Jobs.Cli;

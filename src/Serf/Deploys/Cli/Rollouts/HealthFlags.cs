@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cli;
 using Serf.Cli.Parsing;
-using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Deploys.Cli.Run;
 using Serf.Primitives.Text;
 

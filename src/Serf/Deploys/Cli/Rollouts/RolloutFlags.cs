@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using Serf.Cli;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
-using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Results;
 using Serf.Formats.Results;
 using Serf.Primitives;

@@ -7,6 +7,7 @@ using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Signing;
 using Serf.Cluster;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Results;
 using Serf.Deploys.Cli.Rollouts;
 using Serf.Linux.Interop;
@@ -59,7 +60,7 @@ internal sealed class CommandSender : IDisposable
     /// <summary>The commands that may still run somewhere.</summary>
     private List<SentCommand> Open => _sent.FindAll(static one => !one.IsOver);
 
-    /// <param name="request">Its target has <see cref="EventTarget.Command"/>.</param>
+    /// <param name="request">Its target has a <see cref="RemoteCommand"/>.</param>
     /// <param name="members">Those that the target selects.</param>
     /// <exception cref="CommandException">Nothing was sent.</exception>
     public SentCommand Send(EventRequest request, List<RpcMember> members)
