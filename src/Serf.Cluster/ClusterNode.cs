@@ -541,7 +541,11 @@ internal abstract partial class ClusterNode
             _queries.Clock.Witness(queryTime);
 
             // An event store has a more accurate record of which events were delivered.
-            _eventState.TimeMin = isStored ? _eventState.TimeMin : eventTime + 1;
+            if (!isStored)
+            {
+                _eventState.TimeMin = eventTime + 1;
+            }
+
             _queries.Receiver.TimeMin = queryTime + 1;
             _events.Stored?.Replay.SnapshotEnd = eventTime + 1;
             if (isStored && HasDefaultStore)

@@ -91,7 +91,8 @@ internal abstract class HostStore(EventStore events) : IPastEvents, IStoredResul
         return _ => done();
     });
 
-    public void ReadHistory(HistoryCursor place, HistoryFilter filter, Action<List<HistoryEntry>?, HistoryCursor> read) =>
+    public void ReadHistory(
+        HistoryCursor place, HistoryFilter filter, Action<List<HistoryEntry>?, HistoryCursor> read) =>
         Run((store, _) =>
         {
             List<HistoryEntry> entries = [];

@@ -19,7 +19,7 @@ public sealed partial class LayeringTests
     private static readonly string[] _cluster =
     [
         "Persistence", "History", "Signing", "Members", "Delivery", "Gossip", "Snapshot", "Store", "Events", "PushPull",
-        "Queries", "Keys", "Reconnect", "Operations", "Files", "Handlers", "Results",
+        "Queries", "Keys", "Reconnect", "Operations", "Files", "Handlers", "Health", "Results",
     ];
 
     private static readonly string[] _platform = ["Platform", "Linux", "Net", "Host"];
@@ -46,9 +46,14 @@ public sealed partial class LayeringTests
 
     [Fact]
     [Trait("Category", "Long")]
-    public void No_directory_uses_a_later_one() => Assert.Equal(
-        string.Join('\n', _exceptions.Order(StringComparer.Ordinal)),
-        string.Join('\n', SourceFile.Under("src").SelectMany(Violations).Order(StringComparer.Ordinal)));
+    public void No_directory_uses_a_later_one()
+    {
+        string[] found = [.. SourceFile.Under("src").SelectMany(Violations)];
+
+        string unexpected = string.Join('\n', found.Except(_exceptions));
+        Assert.True(unexpected.Length == 0, unexpected);
+        Assert.Empty(_exceptions.Except(found));
+    }
 
     [Theory]
     [InlineData("src/Serf.Gossip/Wire/A.cs", "using Serf.Primitives;", 0)]

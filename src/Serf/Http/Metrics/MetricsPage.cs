@@ -394,8 +394,14 @@ internal sealed class MetricsPage(
         double resident = 0;
         new RuntimeGauges().Sample((metric, value) =>
         {
-            threads = metric == Metric.RuntimeThreads ? value : threads;
-            resident = metric == Metric.RuntimeResidentSize ? value : resident;
+            if (metric == Metric.RuntimeThreads)
+            {
+                threads = value;
+            }
+            else if (metric == Metric.RuntimeResidentSize)
+            {
+                resident = value;
+            }
         });
         _text.Begin("process_cpu_seconds_total", Counter, "CPU time used by the agent, in seconds.");
         _text.Add("process_cpu_seconds_total", Environment.CpuUsage.TotalTime.TotalSeconds);

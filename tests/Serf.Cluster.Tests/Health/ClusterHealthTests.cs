@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
@@ -11,7 +10,7 @@ using Serf.Simulation.Stores;
 using Serf.Swim;
 using Xunit;
 
-namespace Serf.Core.Tests.Cluster.Health;
+namespace Serf.Cluster.Tests.Health;
 
 /// <summary>Every node names the members with a wrong clock or a failing disk, and only while that lasts.</summary>
 public sealed class ClusterHealthTests
