@@ -19,14 +19,12 @@ PEER ?= /usr/bin/serf
 PEERS ?= 100
 RELEASE ?=
 
-# Today's program must pass the tests of the last release, and work beside it.
-LAST_RELEASE := 1.24.0
-COMMIT_1.24.0 := 79767d7f
+# Today's program must pass the tests of the last release, and work beside it. It is also the yardstick of `make compare`.
+LAST_RELEASE := 2.0.0
+COMMIT_2.0.0 := 9461390f
 # Beside this one, it must pause its work.
-OUTDATED_RELEASE := 1.23.0
-COMMIT_1.23.0 := 4c4b6675
-# The yardstick of `make compare`.
-COMMIT_1.22.0 := 6446ee8d
+OUTDATED_RELEASE := 1.24.0
+COMMIT_1.24.0 := 79767d7f
 
 # Runs a Python scenario in its own namespaces, where it finds harness.py.
 SCENARIO := PYTHONPATH='$(CURDIR)/tests/system' sh build/isolated.sh python3 -B
@@ -221,7 +219,7 @@ compare: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/ser
 	@case '$(FILTER)' in '*' | *broker*) sh build/prerequisites.sh brokers || : ;; esac
 	dotnet build bench/Serf.Compare -c Release $(QUIET)
 	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
-	  -binary='$(or $(SERF_BINARY),out/serf)' -peer='$(PEER)' -release='$(or $(RELEASE),artifacts/releases/1.22.0)' \
+	  -binary='$(or $(SERF_BINARY),out/serf)' -peer='$(PEER)' -release='$(or $(RELEASE),artifacts/releases/$(LAST_RELEASE))' \
 	  -rounds='$(ROUNDS)' -filter='$(FILTER)' -report=artifacts/compare.md
 	$(if $(filter *,$(FILTER)),@$(MAKE) --no-print-directory timed-test)
 

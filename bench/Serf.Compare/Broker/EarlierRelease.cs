@@ -7,7 +7,7 @@ namespace Serf.Compare.Broker;
 /// <summary>The program of the release to which some goals refer.</summary>
 internal sealed class EarlierRelease(string path)
 {
-    public const string Version = "1.22";
+    public const string Version = "2.0";
     public const string DefaultPath = $"artifacts/releases/{Version}.0";
 
     private Binary? _binary;

@@ -10,7 +10,7 @@ namespace Serf.Compare.Signed;
 
 /// <summary>
 /// Events of an open and of a signed name through four persistent handlers with <c>prefetch</c>, beside the earlier
-/// release, whose handlers take one event at a time.
+/// release.
 /// </summary>
 internal sealed class PrefetchedEvents(EarlierRelease release) : Measure
 {
@@ -18,7 +18,7 @@ internal sealed class PrefetchedEvents(EarlierRelease release) : Measure
 
     private static readonly BurstFigures _open = BurstFigures.OfAgents($"{Subject}, unsigned");
     private static readonly BurstFigures _signed = BurstFigures.OfAgents($"{Subject}, signed with a key file");
-    private static readonly BurstFigures _released = BurstFigures.OfRelease("handled events, unsigned");
+    private static readonly BurstFigures _released = BurstFigures.OfRelease($"{Subject}, unsigned");
 
     public override string Name => "broker-speed-handlers";
 
@@ -29,11 +29,11 @@ internal sealed class PrefetchedEvents(EarlierRelease release) : Measure
 
     public override void Run(Binary binary, Round round)
     {
-        Burst ours = MeasureOpen(binary, prefetches: true);
+        Burst ours = MeasureOpen(binary);
         _ = _open.Add(round, ours);
         if (release.Find(round) is { } earlier)
         {
-            Burst released = MeasureOpen(earlier, prefetches: false);
+            Burst released = MeasureOpen(earlier);
             _ = _released.Add(round, released);
             round.Add(BrokerFigures.HandledCost, ours.Costs.Sum() / released.Costs.Sum());
         }
@@ -41,9 +41,9 @@ internal sealed class PrefetchedEvents(EarlierRelease release) : Measure
         _ = _signed.Add(round, MeasureSigned(binary));
     }
 
-    private static Burst MeasureOpen(Binary binary, bool prefetches)
+    private static Burst MeasureOpen(Binary binary)
     {
-        using HandledBursts bursts = new(binary, isQueue: false, flags: [], prefetches);
+        using HandledBursts bursts = new(binary, isQueue: false, flags: [], prefetches: true);
         return bursts.Sustained(signer: "", (node, lines) => Pipe(node, lines));
     }
 

@@ -1,15 +1,16 @@
 """Finds the tests of a release that today's tree has changed or deleted. In doubt, a test counts as changed.
 
-C# is compared member by member, without comments. A changed test selects itself. Any other change selects the whole
-file, and then each file that names one of its types, and so on. The harness selects nothing: every test uses it, and
-all tests take too long for CI.
+C# is compared member by member, without comments, usings and namespaces, and a file may have moved. A changed test
+selects itself. Any other change selects the whole file, and then each file that names one of its types, and so on. The
+harness selects nothing: every test uses it, and all tests take too long for CI.
 """
 import re
 from collections import Counter
 from dataclasses import dataclass, field
 from pathlib import Path
 
-IGNORED_LINE = re.compile(r"^ *//.*\n|^using [\w.]+;\n", re.MULTILINE)
+IGNORED_LINE = re.compile(r"^ *//.*\n|^(?:using|namespace) [\w. =]+;\n", re.MULTILINE)
+IGNORED_IN_PROJECT = re.compile(r"<\w+ Include=[^>]*/>|</?ItemGroup>|<!--.*?-->|\s", re.DOTALL)
 BETWEEN_MEMBERS = re.compile(r"\n\n+(?= {0,4}\S)|^[{}]$", re.MULTILINE)
 TEST = re.compile(r"\[(?:Fact|Theory)\b.*?^    public [\w ]+ (\w+)\(", re.MULTILINE | re.DOTALL)
 MEMBER_NAME = re.compile(r"^ *(?:public|internal|protected|private) .*?(\w+)(?:<[\w, ]+>)?(?:[(;]| [={]|$)",
@@ -40,13 +41,12 @@ def find_changes(released: Path, today: Path, project: str) -> Changes:
         if "Harness" in path.parts:
             continue
 
-        old, new = _read(released / path), _read(today / path)
+        old, new = _content(released / path), _content(_find(today, path))
         if path.suffix != ".cs":
             # Settings, scripts and recorded output, which any test may use.
             changes.is_everything |= old != new
             continue
 
-        old, new = IGNORED_LINE.sub("", old), IGNORED_LINE.sub("", new)
         methods = _changed_tests(old, new)
         if methods is None or any(example in old for example in examples):
             affected.append(old)
@@ -87,13 +87,27 @@ def _changed_examples(released: Path, today: Path) -> set[str]:
     names = {path: f'{path.name}"' for path in [*released.glob("*.md"), *released.glob("docs/**/*.md")]}
     for pattern in "docs/samples/*/*.cs", "tests/Serf.Library.Examples/*.cs":
         names |= {path: f'"{path.parent.name}"' for path in released.glob(pattern)}
-    return {name for path, name in names.items() if _read(path) != _read(today / path.relative_to(released))}
+    return {name for path, name in names.items() if _content(path) != _content(today / path.relative_to(released))}
 
 
 def _files_of(checkout: Path, project: str) -> list[Path]:
     tests = checkout / "tests"
     patterns = [f"{project}/**/*", *LINKED_FILE.findall((tests / project / f"{project}.csproj").read_text())]
     return [path.relative_to(checkout) for pattern in patterns for path in tests.glob(pattern) if path.is_file()]
+
+
+def _find(today: Path, path: Path) -> Path:
+    """Where a released file is today. One that has moved is found if no other file has its name."""
+    if (today / path).exists():
+        return today / path
+    namesakes = list((today / "tests").rglob(path.name))
+    return namesakes[0] if len(namesakes) == 1 else today / path
+
+
+def _content(path: Path) -> str:
+    """Without the parts that change when files and types move."""
+    ignored = {".cs": IGNORED_LINE, ".csproj": IGNORED_IN_PROJECT}.get(path.suffix)
+    return ignored.sub("", _read(path)) if ignored else _read(path)
 
 
 def _members(source: str) -> Counter[str]:

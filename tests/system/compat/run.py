@@ -18,7 +18,7 @@ from permitted import ListError, Permit, permits_of, read_permits
 from suite import HERE, PROJECTS, ROOT, Result, Suite, Test
 
 WORK = ROOT / "artifacts/compat"
-RELEASE_PAGE = ROOT / "docs/releases/2.0.md"
+RELEASE_PAGE = ROOT / "docs/releases/3.0.md"
 
 # The reports that take many minutes skip themselves with these words.
 EXPECTED_SKIP = "Run by hand: make "

@@ -7,7 +7,7 @@ from changed import find_changes
 
 
 def source(header: str, *members: str) -> str:
-    return f"using Xunit;\n\npublic class {header}\n{{\n" + "\n\n".join(members) + "\n}\n"
+    return f"using Xunit;\n\nnamespace Old;\n\npublic class {header}\n{{\n" + "\n\n".join(members) + "\n}\n"
 
 
 def fact(name: str, body: str) -> str:
@@ -31,12 +31,12 @@ ALL = [*OF_A, "B.Third"]
 
 
 def selected(old: str, new: str) -> list[str]:
-    """Replaces a text in all files, and deletes those that become empty."""
-    assert any(old in text for text in FILES.values())
+    """Replaces a text in all files and their paths, and deletes those that become empty."""
+    assert any(old in name + text for name, text in FILES.items())
     with tempfile.TemporaryDirectory() as directory:
         released, today = Path(directory, "released"), Path(directory, "today")
         for name, text in FILES.items():
-            for path, content in (released / name, text), (today / name, text.replace(old, new)):
+            for path, content in (released / name, text), (today / name.replace(old, new), text.replace(old, new)):
                 path.parent.mkdir(parents=True, exist_ok=True)
                 if content:
                     path.write_text(content)
@@ -67,6 +67,15 @@ class ChangedTests(unittest.TestCase):
     def test_other_additions_select_nothing(self) -> None:
         self.assertEqual([], selected(FIRST, f"    // Why.\n{FIRST}\n\n{fact('Added', 'Exits(9)')}"))
         self.assertEqual([], selected(HELPER, f"{HELPER}\n\n    public int Added() => 8;"))
+
+    def test_moves_select_nothing(self) -> None:
+        self.assertEqual([], selected("P/A.cs", "P/Area/A.cs"))
+        self.assertEqual([], selected("Other/Tool.cs", "Elsewhere/Tool.cs"))
+        self.assertEqual([], selected("namespace Old", "namespace New.Area"))
+        self.assertEqual([], selected("using Xunit;", "using Serf.Jobs;\nusing static Serf.Limits;"))
+
+    def test_a_project_that_leaves_files_out_selects_all(self) -> None:
+        self.assertEqual(ALL, selected("<Compile ", '<Compile Remove="A.cs" /><Compile '))
 
     def test_a_page_selects_its_readers_and_other_data_selects_all(self) -> None:
         self.assertEqual(["B.Third"], selected("five", "six"))
