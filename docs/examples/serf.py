@@ -117,8 +117,8 @@ class Serf:
             body = {"Checked": True, **body}
             if "Key" in body and not body["Key"]:
                 raise ValueError("the key must not be empty")
-            if "Key" in body and not self.takes_keys:
-                raise RuntimeError("a key needs an agent of Serf.Native 1.24 or later")
+            if "Key" in body and not self.is_current:
+                raise RuntimeError("a key needs an agent of Serf.Native 2.0 or later")
         with self.lock:
             self.last += 1
             request = pack({"Command": command, "Seq": self.last})
@@ -147,12 +147,8 @@ class Serf:
         return self.call("stats")["runtime"]["version"].startswith("dotnet")
 
     @functools.cached_property
-    def takes_keys(self):
-        return self.is_native and self.call("queues").get("Keys", False)
-
-    @functools.cached_property
-    def takes_delays(self):
-        return self.is_native and self.call("queues").get("Delays", False)
+    def is_current(self):
+        return self.is_native and self.call("queues").get("Large", False)
 
     def send_job(self, queue, payload, key=None, delay=0):
         """Sends a job, and creates its queue. Returns its ID, and whether it is a repeat of a job with this key.
@@ -162,8 +158,8 @@ class Serf:
         """
         if not 0 <= delay <= 100 * 86400:
             raise ValueError("a delay must be 0 to 100 days, in seconds")
-        if delay and not self.takes_delays:
-            raise RuntimeError("a delay needs an agent with Serf.Native 1.24 or later")
+        if delay and not self.is_current:
+            raise RuntimeError("a delay needs an agent with Serf.Native 2.0 or later")
         body = {"Name": with_delay(queue, delay) if delay else queue, "Payload": payload, "Job": True}
         while True:
             try:

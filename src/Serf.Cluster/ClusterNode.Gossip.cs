@@ -194,11 +194,6 @@ internal abstract partial class ClusterNode : ISwimObserver
         {
             extension.OnStoreSeen(digest, now);
         }
-
-        if (digest is not null)
-        {
-            _membership.Outdated.OnStoreSeen(digest.Node, now);
-        }
     }
 
     private INodeExtension? OwnerOf(SerfMessageType type)
@@ -252,9 +247,6 @@ internal abstract partial class ClusterNode : ISwimObserver
                 return true;
             case SerfMessageType.StoreResponse when StoreResponse.TryRead(body, out StoreResponse piece):
                 _events.Stored?.Fetcher.HandleResponse(piece, now);
-                return true;
-            case SerfMessageType.RetiredVoteRequest or SerfMessageType.RetiredVoteResponse:
-                // They come from a voter with 1.12, which OutdatedMembers has logged.
                 return true;
             case SerfMessageType.Relay:
                 return _queries.Responder.Forward(body, now);

@@ -21,7 +21,6 @@ internal abstract partial class ClusterNode : IPartObserver
     void IPartObserver.OnMemberEvent(SerfEventKind kind, ClusterMember member, Instant now)
     {
         _clocks.OnMembersChanged();
-        _membership.Outdated.OnMemberEvent(kind, member, now);
         _membership.Persisted.Record();
         foreach (INodeExtension extension in _extensions)
         {
@@ -33,7 +32,6 @@ internal abstract partial class ClusterNode : IPartObserver
 
     void IPartObserver.OnLeaveIntent(ReadOnlySpan<byte> name, bool isMember, Instant now)
     {
-        _membership.Outdated.Wake(now);
         foreach (INodeExtension extension in _extensions)
         {
             extension.OnLeaveIntent(name, isMember, now);

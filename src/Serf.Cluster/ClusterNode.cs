@@ -511,8 +511,7 @@ internal abstract partial class ClusterNode
             .. _events.Parts, _dispatcher, _gossip.LongEvents, _membership.JoinSync, .. _operations.Parts,
             .. _queries.Parts, .. extensions.SelectMany(static extension => extension.PartsBeforeStore),
             _membership.Persisted, .. _events.Stored?.Parts ?? [], Files, _succession, _gossip.Peers.Transfers,
-            _broadcasts.Bursts, .. extensions.SelectMany(static extension => extension.PartsAfterStore),
-            _membership.Outdated, signed,
+            _broadcasts.Bursts, .. extensions.SelectMany(static extension => extension.PartsAfterStore), signed,
         ];
         SetClocks(_node.Snapshot);
     }

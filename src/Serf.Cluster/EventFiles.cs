@@ -15,7 +15,7 @@ internal sealed record EventFiles(ByteString Id, bool IsFetchOnly = false)
 
     public static ByteString TagName { get; } = ByteString.FromText("\0file");
 
-    /// <summary>The one file is the payload of a job. To release 1.24, such a job selects no node.</summary>
+    /// <summary>The one file is the payload of a job.</summary>
     public bool IsPayload { get; init; }
 
     public ByteString TagValue => ByteString.FromText((IsPayload ? "p" : IsFetchOnly ? "f" : "x")

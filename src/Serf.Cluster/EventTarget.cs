@@ -235,7 +235,7 @@ internal sealed class EventTarget
         string more = others.Count > 1 ? $" and {others.Count - 1} more do" : " does";
         return Error ?? (others.Count > 0
             ? (Marks.Command is null ? "an event for some nodes only" : "a command")
-                + " needs Serf.Native 1.24 or later on all members, and "
+                + " needs Serf.Native 2.0 or later on all members, and "
                 + $"'{others[0].Name}'{more} not show that version"
                 + (Marks.Command is null ? ". A query has no such limit" : "")
             : lacksMember ? $"no member matches {this}" : null);

@@ -33,7 +33,7 @@ internal sealed class JobsExtension : INodeExtension
         _context = _parts.Context;
         StoreWriter? writer = _parts.Events.Stored?.Writer;
         WorkQueue = new WorkQueueCoordinator(
-            _context, _parts.EventState, _parts.Members, _parts.Membership.Outdated, _parts.Peers, _parts.Store,
+            _context, _parts.EventState, _parts.Members, _parts.Peers, _parts.Store,
             _parts.Events.Stored, _parts.Dispatcher.CutOff, node.Absent);
         _context.Queues = WorkQueue;
 

@@ -135,7 +135,7 @@ public interface ISerfCluster : IAsyncDisposable, IDisposable
     /// </exception>
     /// <exception cref="ClusterException">
     /// As without options. <see cref="ClusterError.Unsupported"/> also if the key cannot be used: it needs an agent of
-    /// release 1.24 with an event store, and a client without a signing key. A delay needs such an agent too.
+    /// release 2.0 with an event store, and a client without a signing key. A delay needs such an agent too.
     /// </exception>
     [OverloadResolutionPriority(-1)]
     ValueTask<JobReceipt> SendJobAsync(

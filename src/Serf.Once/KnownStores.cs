@@ -12,8 +12,7 @@ namespace Serf.Once;
 /// (<c>docs/protocol/once.md#the-first-set</c>). Their names are stored on disk, because a node that has restarted, or
 /// has reaped the other side of a partition, must not assume that the members it sees are the whole cluster.
 /// </summary>
-internal sealed class KnownStores(
-    NodeContext node, VoteStore store, IMemberView members, AbsentMembers absent, OutdatedMembers outdated)
+internal sealed class KnownStores(NodeContext node, VoteStore store, IMemberView members, AbsentMembers absent)
     : NodePart(node)
 {
     private Instant _startedAt = Instant.Never;
@@ -32,7 +31,7 @@ internal sealed class KnownStores(
         else if (member.Status != MemberStatus.Failed)
         {
             bool isGone = member.Status == MemberStatus.Left && absent.Of(member) == Presence.Gone;
-            Set(member.Name, member.SharesWork && !isReaped && !isGone);
+            store.SetVoter(member.Name, (member.SharesWork || member.WorksApart) && !isReaped && !isGone);
         }
         else if (member.Lifetime == NodeLifetime.Ephemeral && absent.Of(member) == Presence.Gone)
         {
@@ -49,19 +48,11 @@ internal sealed class KnownStores(
     {
         if (member.Name != Node.Name && member.Status == MemberStatus.Alive)
         {
-            Set(member.Name, isVoter);
+            store.SetVoter(member.Name, isVoter);
         }
     }
 
-    /// <inheritdoc cref="OutdatedMembers.OnChanged"/>
-    public void RecordOutdated(ByteString name)
-    {
-        // One that was only reaped may be on the other side of a partition.
-        bool hasStore = members.Find(name.Span)?.SharesWork ?? !absent.IsRetired(name);
-        Set(name, hasStore);
-    }
-
-    public void Forget(ByteString name) => Set(name, hasStore: false);
+    public void Forget(ByteString name) => store.SetVoter(name, isVoter: false);
 
     /// <summary>An operator has started afresh without the members that are down.</summary>
     public void ForgetAbsent() => ForgetAll(name => members.Find(name.Span)?.Status != MemberStatus.Alive);
@@ -72,7 +63,6 @@ internal sealed class KnownStores(
         // Nodes that failed before this node joined may have votes.
         HashSet<ByteString> names = new(store.Voters, ByteString.Comparer);
         names.UnionWith(absent.Unseen(Node.Swim.Now));
-        names.UnionWith(outdated.Unchecked);
         names.Remove(Node.Name);
         return names;
     }
@@ -105,20 +95,5 @@ internal sealed class KnownStores(
         }
     }
 
-    public override void Verify()
-    {
-        foreach (ByteString name in store.Voters)
-        {
-            Invariant.Holds(store.IsEarlier(name) == outdated.Blocks(name), "the file says which members block");
-        }
-    }
-
     private void ForgetAll(Func<ByteString, bool> isGone) => store.Voters.Where(isGone).ToList().ForEach(Forget);
-
-    // A node that blocks stays in the file, so that it still does after a restart of this one.
-    private void Set(ByteString name, bool hasStore)
-    {
-        bool blocks = outdated.Blocks(name);
-        store.SetVoter(name, hasStore || blocks, isEarlier: blocks);
-    }
 }

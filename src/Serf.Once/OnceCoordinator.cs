@@ -31,7 +31,7 @@ internal sealed class OnceCoordinator : NodePart, INodeExtension
     // Votes expire by the time that the agents have run. A restart loses at most this much of it.
     private static readonly TimeSpan _clockInterval = TimeSpan.FromMinutes(10);
 
-    private readonly OutdatedMembers _outdated;
+    private readonly IMemberView _members;
     private readonly OncePeers _peers;
     private readonly OnceRunTracker _runs;
     private readonly ForgottenJobs _forgotten;
@@ -48,9 +48,8 @@ internal sealed class OnceCoordinator : NodePart, INodeExtension
         NodeContext node = parts.Context;
         IMemberView members = parts.Members;
         AbsentMembers absent = parts.Membership.Absent;
-        OutdatedMembers outdated = parts.Membership.Outdated;
         PeerClient peers = parts.Peers;
-        _outdated = outdated;
+        _members = members;
         _peers = new OncePeers(node, members, new MemberSender(node, peers, Dispatch));
         VoteStore? store = node.Effects.Votes;
         _runs = new OnceRunTracker(node, members, store, _peers, token => _voting?.Proposer.Has(token) == true);
@@ -66,12 +65,10 @@ internal sealed class OnceCoordinator : NodePart, INodeExtension
             store.Id = node.Random.NextUInt64() | 1;
         }
 
-        KnownStores stores = new(node, store, members, absent, outdated);
-        store.Voters.Where(store.IsEarlier).ToList().ForEach(outdated.Recall);
-        outdated.OnChanged = OnOutdatedChanged;
+        KnownStores stores = new(node, store, members, absent);
         VoterGossip gossip = new(node, store, _peers, stores, OnVoterSetChanged);
         MissingVoters missing = new(node, store, _peers, stores, absent);
-        PaxosProposer proposer = new(node, store, _peers, gossip, stores, outdated, missing, _runs);
+        PaxosProposer proposer = new(node, store, _peers, gossip, stores, missing, _runs);
         VoterRoster roster = new(node, store, _peers, members, absent);
         VoterBootstrap bootstrap = new(node, store, _peers, gossip, stores, members);
         _succession = new VoterSuccession(node, store, _peers, gossip, bootstrap, absent);
@@ -139,7 +136,7 @@ internal sealed class OnceCoordinator : NodePart, INodeExtension
             return stats;
         }
 
-        List<ByteString> missing = store.Set is null || store.HasEarlierVoters ? _voting.Stores.Missing() : [];
+        List<ByteString> missing = store.Set is null ? _voting.Stores.Missing() : [];
         if (missing.Count > 0)
         {
             stats.Add(new("voters", $"not agreed, until {missing.Min()} is upgraded, back or removed"));
@@ -331,7 +328,7 @@ internal sealed class OnceCoordinator : NodePart, INodeExtension
             return;
         }
 
-        if (_outdated.Obstacle is { } obstacle)
+        if (OldMemberGuard.ObstacleIn(_members) is { } obstacle)
         {
             onCompleted($"the voters cannot be reset {obstacle}", "");
             return;
@@ -437,7 +434,9 @@ internal sealed class OnceCoordinator : NodePart, INodeExtension
             return new(EventRejectionKind.Overload, "too many calls wait for votes");
         }
 
-        return _outdated.Obstacle is { } obstacle ? EventRejection.Invalid($"'serf once' is paused {obstacle}") : null;
+        return OldMemberGuard.ObstacleIn(_members) is { } obstacle
+            ? EventRejection.Invalid($"'serf once' is paused {obstacle}")
+            : null;
     }
 
     private string? ErrorOf(in OnceParameters parameters)
@@ -473,24 +472,6 @@ internal sealed class OnceCoordinator : NodePart, INodeExtension
         }
 
         return null;
-    }
-
-    private void OnOutdatedChanged(ByteString name, Instant now)
-    {
-        bool wasBlocked = _voting!.Store.HasEarlierVoters;
-        _voting.Stores.RecordOutdated(name);
-        if (!Agrees)
-        {
-            return;
-        }
-
-        _voting.Bootstrap.OnMemberChanged(now);
-
-        // Under an earlier release, this node may have voted with those members instead of the set.
-        if (wasBlocked && !_voting.Store.HasEarlierVoters)
-        {
-            _voting.Gossip.OfferVotes(now);
-        }
     }
 
     private void OnVoterSetChanged(Instant now)

@@ -30,7 +30,7 @@ internal abstract record OnceMessage : IMemberMessage
             6 => ForgetOrders.Read(ref parts),
             _ => null,
         };
-        return parts.IsDamaged || !parts.Rest.IsEmpty ? null : message;
+        return parts.IsDamaged ? null : message;
     }
 
     /// <summary>Writes the whole message, with its type.</summary>
@@ -154,7 +154,7 @@ internal enum VoterTraits
 /// <param name="ReadyEpoch">See <see cref="VoteStore.ReadyEpoch"/>.</param>
 internal sealed record VoterStatus(ulong Id, ulong ReadyEpoch, VoterTraits Traits, VoterSet? Set) : OnceMessage
 {
-    // The age shares the number of the traits, because release 1.24 drops a message with another field.
+    // The age shares the number of the traits, because release 2.0 drops a message with another field.
     private const int TraitBitCount = 12;
 
     /// <summary>The lineage of the set is at least this many milliseconds old; 0 if the node cannot tell.</summary>
@@ -270,7 +270,7 @@ internal sealed record ForgetOrders(bool WantsReply, long SentAt, List<OnceMark>
     {
         ForgetOrders message = new(
             parts.Number(1) == 1, (long)parts.Number(long.MaxValue / 2),
-            parts.Items(OnceMark.Read, OnceMarks.CountMax));
+            parts.List(OnceMark.Read, OnceMarks.CountMax));
         return message.Orders.TrueForAll(static order => order.Key.Length <= Limits.OnceKeySizeMax) ? message : null;
     }
 

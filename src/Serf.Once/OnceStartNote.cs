@@ -4,7 +4,7 @@ using Serf.Primitives.Text;
 namespace Serf.Once;
 
 /// <summary>
-/// Writes and decodes the text of a note about the start of a command. Release 1.24 drops a note with another
+/// Writes and decodes the text of a note about the start of a command. Release 2.0 drops a note with another
 /// field, so the text carries the job's period (<c>docs/protocol/once.md#periods</c>).
 /// </summary>
 internal static class OnceStartNote

@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
@@ -14,7 +13,7 @@ namespace Serf.Once;
 /// </summary>
 internal sealed class PaxosProposer(
     NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, KnownStores stores,
-    OutdatedMembers outdated, MissingVoters missing, OnceRunTracker runs)
+    MissingVoters missing, OnceRunTracker runs)
     : NodePart(node)
 {
     private const string ResetAdvice =
@@ -405,11 +404,6 @@ internal sealed class PaxosProposer(
 
     private string Explain(PaxosProposal call, Instant now)
     {
-        if (outdated.Obstacle is { } obstacle)
-        {
-            return $"'serf once' is paused {obstacle}";
-        }
-
         string error = store.Error is null ? "" : "; this agent cannot store its vote: " + store.Error;
         if (call.Set is null)
         {

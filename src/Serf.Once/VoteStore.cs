@@ -40,7 +40,6 @@ internal sealed class VoteStore : IDataIdentity
 
     private readonly VoteTable _votes = new();
     private readonly HashSet<ByteString> _voters = new(ByteString.Comparer);
-    private readonly HashSet<ByteString> _earlierVoters = new(ByteString.Comparer);
     private readonly Dictionary<ByteString, ulong> _ids = new(ByteString.Comparer);
     private readonly GroupCommit _journal;
     private readonly Func<long> _wallTime;
@@ -108,9 +107,6 @@ internal sealed class VoteStore : IDataIdentity
     /// <summary>The other nodes that may have votes (<see cref="KnownStores"/>), in any order.</summary>
     public IReadOnlySet<ByteString> Voters => _voters;
 
-    /// <summary>Some of the <see cref="Voters"/> have a release that knows no agreed set.</summary>
-    public bool HasEarlierVoters => _earlierVoters.Count > 0;
-
     /// <summary>Why the last write has failed; null if it has not.</summary>
     public string? Error => _journal.Error;
 
@@ -125,9 +121,6 @@ internal sealed class VoteStore : IDataIdentity
     // Seconds for which this store's agents have run. A wall clock may jump, and would free all keys.
     private long Now => _clockOffset + (_steadyTime() / 1000);
 
-    /// <summary>One of the <see cref="Voters"/> has a release that knows no agreed set.</summary>
-    public bool IsEarlier(ByteString name) => _earlierVoters.Contains(name);
-
     public Vote Find(ByteString key) => _votes.Find(key, Now).Vote;
 
     public WinnerState StateOf(ByteString key) => _votes.Find(key, Now).State;
@@ -136,10 +129,9 @@ internal sealed class VoteStore : IDataIdentity
     public List<OpenRun> OpenRunsBeside(ByteString key, int nameSize) =>
         _votes.OpenRunsBeside(key, nameSize, Now);
 
-    /// <param name="isEarlier">See <see cref="HasEarlierVoters"/>.</param>
-    public void SetVoter(ByteString name, bool isVoter, bool isEarlier = false)
+    public void SetVoter(ByteString name, bool isVoter)
     {
-        (bool, bool) before = (_voters.Contains(name), IsEarlier(name));
+        bool wasVoter = _voters.Contains(name);
         if (!isVoter)
         {
             _voters.Remove(name);
@@ -150,16 +142,7 @@ internal sealed class VoteStore : IDataIdentity
             _voters.Add(name);
         }
 
-        if (isEarlier && _voters.Contains(name))
-        {
-            _earlierVoters.Add(name);
-        }
-        else
-        {
-            _earlierVoters.Remove(name);
-        }
-
-        if ((_voters.Contains(name), IsEarlier(name)) != before)
+        if (_voters.Contains(name) != wasVoter)
         {
             WriteVoter(name, _journal.Unwritten);
             _journal.Flush();
@@ -256,7 +239,7 @@ internal sealed class VoteStore : IDataIdentity
     public void Forget(ulong freshId, bool keepsSet)
     {
         _votes.Purge(long.MaxValue);
-        _voters.IntersectWith(_earlierVoters);
+        _voters.Clear();
         _ids.Clear();
         Id = freshId;
         ReadyEpoch = 0;
@@ -351,7 +334,6 @@ internal sealed class VoteStore : IDataIdentity
         Invariant.Holds(ReadyEpoch <= (Set?.Epoch ?? 0), "a node is ready only for a set that it knows");
         Invariant.Holds(Set is null or { Epoch: > 0, Voters.Length: > 0 and <= Limits.VoterCountMax });
         Invariant.Holds(!HasLostSet || Set is null, "a set ends the loss of one");
-        Invariant.Holds(_earlierVoters.All(_voters.Contains), "only known stores have an earlier release");
         Invariant.Holds(_ids.Keys.All(_voters.Contains), "only known stores have an ID");
     }
 
@@ -375,7 +357,7 @@ internal sealed class VoteStore : IDataIdentity
         (int)parts.Number(Limits.OnceKeySizeMax),
         (WinnerState)parts.Number((ulong)WinnerState.Released));
 
-    // Release 1.12 has written the file. Its peers count as having that release until they show another.
+    // Release 1.12 has written the file.
     private void InheritPeers(HashSet<ByteString> departed)
     {
         // The file does not say which of these were removed. If they return as a majority, they need no other vote.
@@ -384,8 +366,6 @@ internal sealed class VoteStore : IDataIdentity
         {
             _voters.UnionWith([.. departed.Order().Take(Limits.OnceVoterCountMax - _voters.Count)]);
         }
-
-        _earlierVoters.UnionWith(_voters);
     }
 
     // The other lineage has not decided these keys with these ballots. They are taken, and no call has won.
@@ -469,11 +449,6 @@ internal sealed class VoteStore : IDataIdentity
     private void WriteVoter(ByteString name, ByteBuffer output)
     {
         WriteRecord(_voters.Contains(name) ? VoterKind : NoVoterKind, name.Span, output);
-        if (_earlierVoters.Contains(name))
-        {
-            WriteRecord(EarlierVoterKind, name.Span, output);
-        }
-
         if (IdOf(name) is not 0 and ulong id)
         {
             int start = StoreRecord.Begin(VoterIdKind, output);
@@ -523,16 +498,11 @@ internal sealed class VoteStore : IDataIdentity
                 _votes.Set(
                     key, parts.Rest.IsEmpty ? new(vote, _savedClock + left) : ReadDetails(vote, ref parts));
                 break;
-            case VoterKind:
+            case VoterKind or EarlierVoterKind:
                 _voters.Add(ByteString.Copy(record.Body));
-                _earlierVoters.Remove(ByteString.Copy(record.Body));
-                break;
-            case EarlierVoterKind:
-                // This record and the next kind imply the one before them, which may be damaged.
-                _voters.Add(ByteString.Copy(record.Body));
-                _earlierVoters.Add(ByteString.Copy(record.Body));
                 break;
             case VoterIdKind:
+                // This record implies the one before it, which may be damaged.
                 Voter voter = Voter.Read(ref parts);
                 _voters.Add(voter.Name);
                 _ids[voter.Name] = voter.Id;
@@ -541,7 +511,6 @@ internal sealed class VoteStore : IDataIdentity
                 departed.Add(ByteString.Copy(record.Body));
                 _ids.Remove(ByteString.Copy(record.Body));
                 _voters.Remove(ByteString.Copy(record.Body));
-                _earlierVoters.Remove(ByteString.Copy(record.Body));
                 break;
             case ClockKind:
                 _savedClock = (long)parts.Number(long.MaxValue / 4);

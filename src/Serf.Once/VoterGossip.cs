@@ -57,7 +57,7 @@ internal sealed class VoterGossip(
                 return true;
             }
 
-            // Voters with release 1.24 do not know the trait of a default store.
+            // A default store leaves the votes to the configured ones.
             return !store.IsUntested && !(Node.HasDefaultStore && peers.HasFitConfiguredStore());
         }
     }
@@ -148,17 +148,6 @@ internal sealed class VoterGossip(
     /// <summary>Sends the other voters this node's status. They replace it if it cannot vote.</summary>
     public void NotifyVoters(Instant now) =>
         Ask(peers.Live.FindAll(member => store.Set is { } set && set.Has(Self) && set.Has(member.Name)), now);
-
-    /// <summary>Asks the voters to fetch the keys that have been decided without them.</summary>
-    public void OfferVotes(Instant now)
-    {
-        if (store is { Set: not null, Count: > 0 })
-        {
-            _foreignUntil = now + ForeignTime;
-        }
-
-        Array.ForEach(store.Set?.Voters ?? [], voter => Greet(voter.Name, now));
-    }
 
     /// <param name="isAnnounced">This node has made the set, and tells all members.</param>
     public void Adopt(VoterSet set, bool isAnnounced, Instant now)

@@ -29,7 +29,6 @@ public sealed class VoteStoreTests : ILog
         VoteStore book = Open();
 
         Assert.Equal([Text("n1")], book.Voters);
-        Assert.True(book.IsEarlier(Text("n1")));
         Assert.Equal(new Vote(new(3, 700), new(2, 500), new(500, Text("n1"))), book.Find(Text("open")));
         Assert.Equal(new Vote(Ballot.Final, Ballot.Final, new(900, Text("n2"))), book.Find(Text("done")));
         Assert.Empty(_lines);
@@ -116,20 +115,6 @@ public sealed class VoteStoreTests : ILog
         Assert.Equal(default, book.Find(Text("open")));
         Assert.True(book.Find(Text("done")).IsFinal);
         Assert.Contains("damaged", Assert.Single(_lines), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void A_member_with_an_earlier_release_stays_known_if_its_first_record_is_damaged()
-    {
-        VoteStore book = Open();
-        book.SetVoter(Text("old-server"), isVoter: true, isEarlier: true);
-        Sync();
-
-        Stored[Stored.AsSpan().IndexOf("old-server"u8)] ^= 1;
-        book = Open();
-
-        Assert.Equal([Text("old-server")], book.Voters);
-        Assert.True(book.IsEarlier(Text("old-server")));
     }
 
     [Fact]

@@ -67,7 +67,7 @@ internal sealed class PacketCount : IPacketSink, IDisposable
             {
                 SerfMessageType.UserEvent => _inPacket with { Events = 1 },
                 >= SerfMessageType.LeaseRequest and <= SerfMessageType.JobNotification => _inPacket with { Leases = 1 },
-                SerfMessageType.JobCompletions or SerfMessageType.JobUpdates or SerfMessageType.UpdateAck =>
+                SerfMessageType.JobUpdates or SerfMessageType.UpdateAck =>
                     _inPacket with { Completions = 1 },
                 _ => _inPacket,
             };

@@ -116,7 +116,6 @@ internal sealed class NodePeer : IPacketSink
             {
                 null => throw new FuzzException("the node sends a damaged message about items"),
                 LeaseRequest question => question.Token,
-                JobCompletions marks => marks.Token,
                 JobTableRequest request => request.Token,
                 _ => LastToken,
             };

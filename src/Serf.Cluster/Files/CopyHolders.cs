@@ -42,7 +42,7 @@ internal sealed class CopyHolders(NodeContext node, IMemberView members, Predica
 
     /// <returns>The live members to which a node that leaves can hand files over, ephemeral ones included.</returns>
     public List<Holder> Heirs() => members
-        .FindOthers(one => one is { Status: MemberStatus.Alive, Release.TakesOverFiles: true } && HasPlace(one))
+        .FindOthers(one => one is { Status: MemberStatus.Alive, Release.IsSupported: true } && HasPlace(one))
         .ConvertAll<Holder>(static one => new(one.Name, one.Tags, one));
 
     private bool CanHold(ClusterMember member) => member.Info.Lifetime != NodeLifetime.Ephemeral && HasPlace(member);

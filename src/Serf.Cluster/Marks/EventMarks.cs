@@ -204,7 +204,7 @@ internal sealed record EventMarks
             { Keep: not null } => "keep events",
             _ => "receive files",
         };
-        return $"these members cannot {need}, which needs Serf.Native 1.24 or later: {string.Join(", ", names)}"
+        return $"these members cannot {need}, which needs Serf.Native 2.0 or later: {string.Join(", ", names)}"
             + (unable.Count > NameCountMax ? $" and {unable.Count - NameCountMax} more" : "");
     }
 }

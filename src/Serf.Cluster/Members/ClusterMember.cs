@@ -26,7 +26,7 @@ internal sealed class ClusterMember(ByteString name)
 
     public ProgramRelease Release { get; private set; }
 
-    /// <summary>Its metadata has the eager flag, without which release 1.24 shares no work with it.</summary>
+    /// <summary>Its metadata has the eager flag, without which release 2.0 shares no work with it.</summary>
     public bool IsReleaseSeenByAll { get; private set; }
 
     /// <summary>
@@ -35,7 +35,7 @@ internal sealed class ClusterMember(ByteString name)
     /// </summary>
     public bool SharesWork => IsReleaseSeenByAll && Release.IsSupported;
 
-    /// <summary>It does both by the rules of a release before 1.24, if it has an event store.</summary>
+    /// <summary>It does both by the rules of a release before 2.0, if it has an event store.</summary>
     public bool WorksApart => IsReleaseSeenByAll && Release.WorksApart;
 
     public MemberStatus Status { get; private set; }

@@ -15,7 +15,6 @@ internal sealed class MembershipParts
         RecentMemberChanges changes = new(node);
         JoinSync joinSync = new(node, members, changes, eventState, VerifyLeave);
         Absent = new AbsentMembers(node, members);
-        Outdated = new OutdatedMembers(node, members, Absent);
         Persisted = new PersistedMembers(node, members, Absent, clock, eventState);
         Tracker = new MembershipTracker(
             node, members, Absent, changes, dispatcher, gossip.Broadcasts, eventState, joinSync);
@@ -33,8 +32,6 @@ internal sealed class MembershipParts
 
     public AbsentMembers Absent { get; }
 
-    public OutdatedMembers Outdated { get; }
-
     public PersistedMembers Persisted { get; }
 
     public AddressChangeDetector AddressChanges { get; }
@@ -44,7 +41,6 @@ internal sealed class MembershipParts
     public void Start(Instant now)
     {
         Absent.Start(now);
-        Outdated.Start(now);
         Tracker.Start(now);
         Intents.Start(now);
     }

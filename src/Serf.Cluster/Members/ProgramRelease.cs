@@ -30,38 +30,15 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     public bool IsKnown => this != default;
 
     /// <summary>The peer gets more than membership, plain events and queries.</summary>
-    public bool IsSupported => IsAtLeast(24);
-
-    /// <summary>The peer runs and holds jobs whose payload is a file.</summary>
-    public bool TakesLargeJobs => Major >= 2;
-
-    /// <summary>Its agent can send only the newest entries of the history.</summary>
-    public bool LimitsHistory => Major >= 2;
-
-    /// <summary>The peer holds the files of any job, and confirms that to a member that leaves.</summary>
-    public bool TakesOverFiles => Major >= 2;
-
-    /// <summary>The peer reads in a hello which queues have several commands on its sender.</summary>
-    public bool ReadsSharedQueues => Major >= 2;
+    public bool IsSupported => Major >= 2;
 
     /// <summary>
-    /// The peer decides keys and runs jobs by the rules of a release before 1.24 (<see cref="OutdatedMembers"/>).
-    /// Release 1.12 announces 1.11.68 if it was built without its Git history.
+    /// The peer decides keys and runs jobs by the rules of a release before 2.0 (<see cref="OldMemberGuard"/>).
+    /// Release 1.12, the first to do either, announces 1.11.68 if it was built without its Git history.
     /// </summary>
-    public bool WorksApart => IsAtLeast(11) && !IsSupported;
+    public bool WorksApart => Major == 1 && Minor >= 11;
 
-    /// <summary>
-    /// The peer counts no job as succeeded without a result, and reports a held job even beside other handlers.
-    /// </summary>
-    public bool TellsEndsOfJobs => Major >= 2;
-
-    /// <summary>The peer reads the timeouts of queues in a hello.</summary>
-    public bool ReadsJobTimeouts => Major >= 2;
-
-    /// <summary>The peer reads the digest of a default store that has not met its cluster yet.</summary>
-    public bool ReadsTentativeDigests => Major >= 2;
-
-    /// <param name="version">Such as <c>1.24.0.220617870</c>. Only the first three numbers count.</param>
+    /// <param name="version">Such as <c>2.0.0.220617870</c>. Only the first three numbers count.</param>
     public static ProgramRelease Parse(string version)
     {
         return Version.TryParse(version, out Version? release)
@@ -96,6 +73,4 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
     public override string ToString() => IsKnown
         ? $"{Major}.{Minor}.{Patch}"
         : "unknown";
-
-    private bool IsAtLeast(byte minor) => Major > 1 || (Major == 1 && Minor >= minor);
 }

@@ -11,7 +11,7 @@ namespace Serf.Deploys.Kept;
 /// <summary>The records of kept events, and their file (<c>docs/protocol/kept.md#table</c>).</summary>
 internal sealed class KeptTable
 {
-    /// <summary>Names, with the deleted ones. With more, its sum would differ from that of 1.24.</summary>
+    /// <summary>Names, with the deleted ones. With more, its sum would differ from that of 2.0.</summary>
     public const int EntryCountMax = 64;
 
     public const string FileName = "kept";

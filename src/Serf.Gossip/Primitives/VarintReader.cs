@@ -100,6 +100,35 @@ internal ref struct VarintReader(ReadOnlySpan<byte> source)
         return items;
     }
 
+    /// <summary>
+    /// Whether the list at the end of a message goes on. It ends with the message, or at a zero that is written in two
+    /// bytes, after which a later release may add fields (<c>docs/protocol/extensions.md#further-fields</c>). So each
+    /// item must begin with a varint.
+    /// </summary>
+    /// <param name="hasRoom">If false, a further item is treated as damage.</param>
+    public bool HasItem(bool hasRoom)
+    {
+        if (Rest is [] or [0x80, 0, ..])
+        {
+            return false;
+        }
+
+        IsDamaged |= !hasRoom;
+        return !IsDamaged;
+    }
+
+    /// <summary>Reads the list at the end of a message. See <see cref="HasItem"/>.</summary>
+    public List<T> List<T>(ItemReader<T> read, int countMax)
+    {
+        List<T> items = [];
+        while (HasItem(items.Count < countMax))
+        {
+            items.Add(read(ref this));
+        }
+
+        return items;
+    }
+
     private ReadOnlySpan<byte> Bytes(ulong size)
     {
         IsDamaged |= size > (ulong)Rest.Length;

@@ -29,8 +29,8 @@ internal sealed record CopyRequest(List<EventId> Jobs)
     public static CopyRequest? Read(ReadOnlySpan<byte> body)
     {
         VarintReader reader = new(body);
-        List<EventId> jobs = reader.Items(JobCompletion.ReadId, JobCountMax);
-        return reader.IsDamaged || !reader.Rest.IsEmpty ? null : new(jobs);
+        List<EventId> jobs = reader.List(JobCompletion.ReadId, JobCountMax);
+        return reader.IsDamaged ? null : new(jobs);
     }
 
     public void Write(ByteBuffer output)
@@ -50,8 +50,8 @@ internal sealed record CopyResponse(ulong Progress, List<CopyStatus> Statuses)
     {
         VarintReader reader = new(message);
         bool isResponse = reader.Fixed(1) == (byte)SerfMessageType.CopyResponse;
-        CopyResponse response = new(reader.Number(), reader.Items(ReadStatus, CopyRequest.JobCountMax));
-        return isResponse && !reader.IsDamaged && reader.Rest.IsEmpty ? response : null;
+        CopyResponse response = new(reader.Number(), reader.List(ReadStatus, CopyRequest.JobCountMax));
+        return isResponse && !reader.IsDamaged ? response : null;
     }
 
     public void Write(ByteBuffer output)

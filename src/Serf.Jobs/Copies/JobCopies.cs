@@ -184,11 +184,6 @@ internal sealed class JobCopies(NodeContext node, CopyHolders holders, JobFiles 
             return false;
         }
 
-        if (job.HasLargePayload && holder.Member is { Release.TakesLargeJobs: false })
-        {
-            return false;
-        }
-
         Signers? signers =
             holder.Member is null ? Node.MemberSigners.Own : Node.MemberSigners.Of(holder.Member.Signers);
         if (signers is not null)

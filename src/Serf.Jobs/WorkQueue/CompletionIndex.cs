@@ -62,7 +62,7 @@ internal sealed class CompletionIndex(long countMax)
 
     /// <summary>
     /// The ID whose tombstone says that this job has freed its key (<c>docs/protocol/queue.md#freed-keys</c>). As a
-    /// tombstone, that lasts as long as the job's own, and release 1.24 stores it and passes it on.
+    /// tombstone, that lasts as long as the job's own.
     /// </summary>
     public static EventId FreeMarkOf(EventId id) => id with { Hash = unchecked(id.Hash + (1UL << TimeBits)) };
 
@@ -229,18 +229,6 @@ internal sealed class CompletionIndex(long countMax)
         return true;
     }
 
-    /// <summary>This node had the job until its end, and it had not called <c>serf leave</c>.</summary>
-    public void MarkWitnessed(EventId id)
-    {
-        if (_completions.TryGetValue(id, out Ending first))
-        {
-            _completions[id] = first with { IsWitnessed = true };
-        }
-    }
-
-    /// <inheritdoc cref="MarkWitnessed"/>
-    public bool IsWitnessed(EventId id) => _completions.GetValueOrDefault(id).IsWitnessed;
-
     /// <summary>The job has succeeded on the first node that has taken it.</summary>
     public void MarkSucceededAtOnce(EventId id)
     {
@@ -321,8 +309,7 @@ internal sealed class CompletionIndex(long countMax)
     }
 
     private readonly record struct Ending(
-        JobOutcome Outcome, uint Node, long At, bool IsWitnessed = false, bool IsAtOnce = false,
-        bool IsTakenLate = false);
+        JobOutcome Outcome, uint Node, long At, bool IsAtOnce = false, bool IsTakenLate = false);
 
     private sealed class Block
     {

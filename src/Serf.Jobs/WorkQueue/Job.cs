@@ -184,8 +184,7 @@ internal sealed class Job
     private UserEvent Template => Packed.Page.Template.Event;
 
     /// <summary>Whether the member would run the job, if it is a worker.</summary>
-    public bool Selects(ClusterMember member) =>
-        Target?.Selects(member.Name, member.Tags) != false && (!HasLargePayload || member.Release.TakesLargeJobs);
+    public bool Selects(ClusterMember member) => Target?.Selects(member.Name, member.Tags) != false;
 
     /// <inheritdoc cref="SignatureGate.AdmitJob"/>
     public UserEvent Admit(NodeContext node, RetryRequest retry)

@@ -27,7 +27,7 @@ internal sealed record JobUpdates(ulong Token, List<JobUpdate> Updates) : JobMes
     internal static JobUpdates Read(ref VarintReader parts)
     {
         JobUpdates message = new(parts.Number(), new(CountIn(parts, UpdateSizeMin)));
-        while (!parts.Rest.IsEmpty && message.Updates.Count < LeaseRequest.JobsPerMessageMax)
+        while (parts.HasItem(message.Updates.Count < LeaseRequest.JobsPerMessageMax))
         {
             EventId id = JobCompletion.ReadId(ref parts);
             message.Updates.Add(parts.Number(1) == 0
@@ -37,6 +37,12 @@ internal sealed record JobUpdates(ulong Token, List<JobUpdate> Updates) : JobMes
 
         return message;
     }
+
+    /// <summary>Without these, the jobs of a worker before 2.0 would run again when it is removed.</summary>
+    internal static JobUpdates ReadOldCompletions(ref VarintReader parts) => new(
+        parts.Number(),
+        parts.List(static (ref VarintReader item) => JobCompletion.Read(ref item), LeaseRequest.JobsPerMessageMax)
+            .ConvertAll(static completion => new JobUpdate(completion.Id, completion, null)));
 
     private protected override void WriteBody(ByteBuffer output) => WriteUpdates(output);
 
@@ -173,7 +179,7 @@ internal sealed record JobHello(
     /// </summary>
     public ulong HandledFrom { get; init; }
 
-    /// <summary>Those of <see cref="QueueCondition.StallTime"/> or more. Only to release 2.0.</summary>
+    /// <summary>Those of <see cref="QueueCondition.StallTime"/> or more.</summary>
     public List<QueueTimeout> Timeouts { get; init; } = [];
 
     /// <summary>The node's events that wait for a first worker.</summary>
@@ -182,7 +188,7 @@ internal sealed record JobHello(
     /// <summary>Only to a member that has asked for it.</summary>
     public SignerTable Signers { get; init; }
 
-    /// <summary>The hashes of the queues for which the node has different commands. Only to release 2.0.</summary>
+    /// <summary>The hashes of the queues for which the node has different commands.</summary>
     public List<uint> Shared { get; init; } = [];
 
     public ulong Stamp => Session + Version;
@@ -230,8 +236,8 @@ internal sealed record JobHello(
 
         ReadHashes(ref parts, hello.Handled);
 
-        for (int size = parts.Rest.Length; !parts.Rest.IsEmpty && hello.Queues.Count < JobNameCountMax
-            && size - parts.Rest.Length < Limits.StorePieceSize;)
+        int size = parts.Rest.Length;
+        while (parts.HasItem(hello.Queues.Count < JobNameCountMax && size - parts.Rest.Length < Limits.StorePieceSize))
         {
             QueueEntry queue = QueueEntry.Read(ref parts);
             ulong role = parts.Number(NoWorkerWithTimes);
@@ -372,7 +378,7 @@ internal sealed record JobTableRequest(
             return request with { Until = parts.Number() };
         }
 
-        while (!parts.Rest.IsEmpty && request.Sums.Count < CompletionIndex.BlockCountMax)
+        while (parts.HasItem(request.Sums.Count < CompletionIndex.BlockCountMax))
         {
             request.Sums.Add((parts.Number(), parts.Fixed(sizeof(ulong))));
         }

@@ -34,12 +34,6 @@ internal sealed class JobObstacles(NodeContext node, JobTable table, WorkerRegis
             return $"no worker matches {target}";
         }
 
-        if (job.HasLargePayload && !IsWorker(job) && OtherWorkers(job).Count == 0
-            && registry.WorkersOf(job.Queue.Name).Count > 0)
-        {
-            return "a large job needs a worker with release 2.0 or later";
-        }
-
         if (!job.IsSigned && (IsWorker(job) || OtherWorkers(job).Count > 0) && NeedsSignature(job))
         {
             return "no live worker takes it without a signature; see 'serf init -allow-unsigned'";

@@ -46,16 +46,18 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
 
     /// <summary>
     /// The <see cref="FailureCount"/> of a job that has one attempt left, whatever the retries of its next worker are.
-    /// Release 1.24 refuses a state with a further field, but gives a job up at this count too.
+    /// Release 2.0 refuses a state with a further field.
     /// </summary>
     internal const ushort LastAttemptFailureCount = ushort.MaxValue;
 
     // Only in sums, so that a node with a placeholder fetches the worker's state.
     private const ulong PlaceholderPhase = 3;
 
-    // In place of DelaySeconds, it says that BackoffSeconds follow the nodes of FailedOn. So release 1.24, which
-    // refuses a further field, stores and passes on the pause. It takes it for a node, and waits for 255 seconds.
+    // In place of DelaySeconds, it says that BackoffSeconds follow the nodes of FailedOn.
     private const byte BackoffMark = byte.MaxValue;
+
+    // Before the count of FailedOn, it says that a string with the fields of a later release comes first.
+    private const byte FurtherFieldsMark = 8;
 
     // Few states have one, and a full queue can have a state for each job.
     private readonly BoxedRetry? _retry;
@@ -168,13 +170,8 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
             DelaySeconds = (byte)parts.Number(byte.MaxValue),
             Reason = Shorten(parts.Text()),
             Retry = new RetryRequest(parts.Number(), Signature.Read(parts.Text())),
-            FailedOn = new uint[parts.Number(FailedOnCountMax)],
+            FailedOn = ReadFailedOn(ref parts),
         };
-        for (int index = 0; index < state.FailedOn.Length; index++)
-        {
-            state.FailedOn[index] = (uint)parts.Fixed(sizeof(uint));
-        }
-
         if (state is { DelaySeconds: BackoffMark, FailedOn: [.. uint[] nodes, uint seconds] })
         {
             int pause = state.AwaitsRetry ? (int)Math.Min(seconds, JobDelay.Max.TotalSeconds) : 0;
@@ -210,6 +207,23 @@ internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
 
     /// <summary>The state of a failed job as the history knows it.</summary>
     internal JobCompletion FailureCompletion(EventId id) => new(id, JobOutcome.Failed, Node, At);
+
+    private static uint[] ReadFailedOn(ref VarintReader parts)
+    {
+        if (parts.Rest is [FurtherFieldsMark, ..])
+        {
+            _ = parts.Number();
+            _ = parts.Text();
+        }
+
+        uint[] nodes = new uint[parts.Number(FailedOnCountMax)];
+        for (int index = 0; index < nodes.Length; index++)
+        {
+            nodes[index] = (uint)parts.Fixed(sizeof(uint));
+        }
+
+        return nodes;
+    }
 
     private sealed record BoxedRetry(RetryRequest Request);
 }

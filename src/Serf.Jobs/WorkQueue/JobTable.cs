@@ -242,11 +242,6 @@ internal sealed partial class JobTable(long room)
             _keys?.AddEnded(completion.Id, job);
         }
 
-        if (job is { State.IsLeaving: false })
-        {
-            Completions.MarkWitnessed(completion.Id);
-        }
-
         if (job is not null && completion.IsDrop && KeyMark.IsIn(job.Packed.WireName))
         {
             FreeKey(job.Id);

@@ -231,8 +231,7 @@ internal sealed class JobUpdater(
 
     private static bool IsSuccessOfFirstTurn(JobCompletion completion, JobState last)
     {
-        // With release 1.24, a job that has called serf leave counts as done even without a result.
-        if (completion.Outcome != JobOutcome.Ok || last.IsLeaving)
+        if (completion.Outcome != JobOutcome.Ok)
         {
             return false;
         }

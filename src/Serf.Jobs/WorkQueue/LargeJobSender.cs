@@ -1,5 +1,4 @@
 using System;
-using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Events;
 using Serf.Cluster.Files;
@@ -142,14 +141,8 @@ internal sealed class LargeJobSender(
 
         if (marker.ForeignMember is { } foreign)
         {
-            return TooLargeFor($"Serf.Native on all members, and '{foreign}' does not show it");
-        }
-
-        List<QueuePeer> workers = registry.WorkersOf(unsent.Name);
-        if (table.Find(unsent.Name) is not { HasOwnHandler: true } && workers is [{ } first, ..]
-            && !workers.Exists(static worker => worker.Member.Release.TakesLargeJobs))
-        {
-            return TooLargeFor($"a worker with release 2.0 or later. Upgrade '{first.Member.Name}'");
+            return EventRejection.Invalid($"job exceeds limit of {Limits.UserEventSizeMax} bytes: a larger one needs "
+                + $"Serf.Native on all members, and '{foreign}' does not show it");
         }
 
         if (_unwrittenSize + size > UnwrittenSizeMax)
@@ -159,10 +152,6 @@ internal sealed class LargeJobSender(
 
         // The repeat of a job with a key needs no room in the table.
         return order.Key.IsEmpty ? node.Observer.RejectionOf(order.WireName.Span, null) : null;
-
-        static EventRejection TooLargeFor(string need) => new(
-            EventRejectionKind.Invalid,
-            $"job exceeds limit of {Limits.UserEventSizeMax} bytes: a larger one needs {need}");
     }
 
     private void SendStored(

@@ -25,7 +25,7 @@ internal abstract record JobMessage : IMemberMessage
         VarintReader parts = new(body);
         from = parts.Text();
         JobMessage? message = ReadBody(type, ref parts);
-        return parts.IsDamaged || !parts.Rest.IsEmpty ? null : message;
+        return parts.IsDamaged ? null : message;
     }
 
     /// <summary>Whether messages of this type belong to the work queue.</summary>
@@ -57,7 +57,7 @@ internal abstract record JobMessage : IMemberMessage
             SerfMessageType.LeaseRequest => LeaseRequest.Read(ref parts),
             SerfMessageType.LeaseResponse => LeaseResponse.Read(ref parts),
             SerfMessageType.JobNotification => new JobNotification((uint)parts.Fixed(sizeof(uint)), parts.Number()),
-            SerfMessageType.JobCompletions => JobCompletions.Read(ref parts),
+            SerfMessageType.JobCompletions => JobUpdates.ReadOldCompletions(ref parts),
             SerfMessageType.UpdateAck => new UpdateAck(parts.Number()),
             SerfMessageType.JobStreamed => StreamedMessage.Read(ref parts),
             SerfMessageType.JobHello => JobHello.Read(ref parts),
@@ -119,7 +119,7 @@ internal sealed record LeaseRequest(ulong Token, LeaseRequestKind Kind, int Coun
             request = request with { Until = parts.Number() };
         }
 
-        while (!parts.Rest.IsEmpty && request.Ids.Count < JobsPerMessageMax)
+        while (parts.HasItem(request.Ids.Count < JobsPerMessageMax))
         {
             request.Ids.Add(JobCompletion.ReadId(ref parts));
         }
@@ -195,7 +195,7 @@ internal sealed record LeaseResponse(
         }
 
         response.Jobs.Capacity = CountIn(parts, itemSizeMin: 1);
-        while (!parts.Rest.IsEmpty && response.Jobs.Count < LeaseRequest.JobsPerMessageMax)
+        while (parts.HasItem(response.Jobs.Count < LeaseRequest.JobsPerMessageMax))
         {
             bool hasState = parts.Rest[0] == HasState;
             if (hasState)
@@ -255,31 +255,7 @@ internal sealed record JobNotification(uint Name, ulong Time) : JobMessage
     }
 }
 
-/// <summary>Jobs that have ended. Only release 1.24 sends it.</summary>
-/// <param name="Token">Echoed in the ack.</param>
-internal sealed record JobCompletions(ulong Token, List<JobCompletion> Completions) : JobMessage
-{
-    internal override SerfMessageType Type => SerfMessageType.JobCompletions;
-
-    internal static JobCompletions Read(ref VarintReader parts)
-    {
-        JobCompletions completions = new(parts.Number(), new(CountIn(parts, UpdateSizeMin)));
-        while (!parts.Rest.IsEmpty && completions.Completions.Count < LeaseRequest.JobsPerMessageMax)
-        {
-            completions.Completions.Add(JobCompletion.Read(ref parts));
-        }
-
-        return completions;
-    }
-
-    private protected override void WriteBody(ByteBuffer output)
-    {
-        Varint.Write(Token, output);
-        Completions.ForEach(completion => completion.Write(output));
-    }
-}
-
-/// <summary>Confirms <see cref="JobCompletions"/> or <see cref="JobUpdates"/>.</summary>
+/// <summary>Confirms <see cref="JobUpdates"/>.</summary>
 internal sealed record UpdateAck(ulong Token) : JobMessage
 {
     internal override SerfMessageType Type => SerfMessageType.UpdateAck;

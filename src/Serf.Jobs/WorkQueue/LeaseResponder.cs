@@ -90,7 +90,7 @@ internal sealed class LeaseResponder(
 
     private JobCompletion? CompletionFor(QueuePeer requester, EventId id, Job? job)
     {
-        // Such a member knows no job states.
+        // Such a member may know no job states, and would run the job again.
         if (job is { State.Phase: JobPhase.Failed } && requester.Member.WorksApart)
         {
             return job.State.FailureCompletion(id);

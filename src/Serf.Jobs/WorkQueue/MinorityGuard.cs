@@ -10,13 +10,12 @@ namespace Serf.Jobs.WorkQueue;
 
 /// <summary>
 /// Keeps this node from jobs that workers out of its reach may run, or may have run
-/// (<c>docs/protocol/queue.md#waiting-for-absent-members</c>). Each wait but that for
-/// <see cref="OutdatedMembers"/> ends after a minute, because the others may be gone for good.
+/// (<c>docs/protocol/queue.md#waiting-for-absent-members</c>). Each wait but that of
+/// <see cref="OldMemberGuard"/> ends after a minute, because the others may be gone for good.
 /// </summary>
 /// <param name="unsent">Null without an event store.</param>
 internal sealed class MinorityGuard(
-    NodeContext node, UserEventState eventState, QueuePeers peers, JobTable table, OutdatedMembers outdated,
-    UnsentEvents? unsent)
+    NodeContext node, UserEventState eventState, QueuePeers peers, JobTable table, UnsentEvents? unsent)
 {
     private static readonly TimeSpan _waitTime = TimeSpan.FromMinutes(1);
 
@@ -97,8 +96,7 @@ internal sealed class MinorityGuard(
     /// <summary>Logs the pause once, when it has kept a handler from a job.</summary>
     public void Report(bool delaysJobs)
     {
-        // An obstacle is logged elsewhere.
-        if (Pause == _logged || Pause == outdated.Obstacle)
+        if (Pause == _logged)
         {
             return;
         }
@@ -116,14 +114,9 @@ internal sealed class MinorityGuard(
 
     private (Instant, string) Decide(Instant now)
     {
-        if (outdated.Obstacle is { } obstacle)
+        if (peers.OldMemberObstacle is { } obstacle)
         {
             return (Instant.Never, obstacle);
-        }
-
-        if (outdated.Unchecked.Count > 0)
-        {
-            return (Instant.Never, "until this node knows whether its members before Serf.Native 1.24 can be workers");
         }
 
         // A peer that is about to end may have sent a state without any living member.

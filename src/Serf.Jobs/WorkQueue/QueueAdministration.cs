@@ -16,7 +16,7 @@ namespace Serf.Jobs.WorkQueue;
 internal sealed class QueueAdministration(
     NodeContext node, UserEventState eventState, QueuePeers peers, JobTable table, JobClassifier classifier,
     JobUpdater updater, JobAttempts attempts, WorkerRegistry registry, MinorityGuard guard, LeaseRequester requester,
-    JobUpdateReplicator replicator, OutdatedMembers outdated, EventWithdrawals withdrawals, JobScanner? scanner,
+    JobUpdateReplicator replicator, EventWithdrawals withdrawals, JobScanner? scanner,
     UnhandledEvents? unhandled, JobObstacles obstacles, ArrivalWaits arrivals, CutOffMembers cutOff)
     : NodePart(node), IJobQueues
 {
@@ -68,7 +68,7 @@ internal sealed class QueueAdministration(
 
     public string PauseOf(Instant now)
     {
-        if (outdated.Obstacle is { } obstacle)
+        if (peers.OldMemberObstacle is { } obstacle)
         {
             return obstacle;
         }
@@ -293,7 +293,7 @@ internal sealed class QueueAdministration(
     public string? Cancel(EventId id, Instant now)
     {
         // Such a worker is not told, and would run the job all the same.
-        if (outdated.Obstacle is { } obstacle && Find(id) is not null)
+        if (peers.OldMemberObstacle is { } obstacle && Find(id) is not null)
         {
             return $"no job can be cancelled {obstacle}";
         }
@@ -352,7 +352,7 @@ internal sealed class QueueAdministration(
                 + $"only its waiting jobs, use 'serf queue -clear{state}'";
         }
 
-        if (outdated.Obstacle is { } obstacle)
+        if (peers.OldMemberObstacle is { } obstacle)
         {
             return $"no queue can be deleted {obstacle}";
         }

@@ -42,7 +42,7 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     public bool IsAlive => IsPresent && Member.SharesWork;
 
     /// <summary>
-    /// It may ask for a lease, or grant one. That includes outdated members, whose workers would run a job again if
+    /// It may ask for a lease, or grant one. That includes members before 2.0, whose workers would run a job again if
     /// nobody told them that it is taken or done.
     /// </summary>
     public bool UsesLeases => IsPresent && (Member.SharesWork || Member.WorksApart);
@@ -190,6 +190,9 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSe
     private int _streamCount;
 
     public QueuePeer Self => _self ??= Of(members.Find(node.Name.Span)!);
+
+    /// <inheritdoc cref="OldMemberGuard.ObstacleIn" path="/returns"/>
+    public string? OldMemberObstacle => OldMemberGuard.ObstacleIn(members);
 
     /// <summary>When this node first heard of another live node.</summary>
     public Instant MetAt { get; private set; } = Instant.Never;

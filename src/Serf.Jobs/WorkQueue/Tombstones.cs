@@ -11,7 +11,7 @@ internal sealed class Tombstones(ulong block, ulong[] keys, bool haveSucceeded)
 {
     private const int RecordCountMax = 4 * BlockChecksums.BlockSize;
 
-    // After the keys, where release 1.24 ignores less than a whole key.
+    // After the keys. It is shorter than one of them.
     private const byte SuccessMark = 1;
 
     public ulong Block => block;

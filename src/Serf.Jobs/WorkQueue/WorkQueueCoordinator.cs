@@ -73,7 +73,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue, IQueueDirecto
     /// <param name="store">Null for none. Read here for the last time, before it is handed over.</param>
     /// <exception cref="SerfException">A later release has written the journal.</exception>
     public WorkQueueCoordinator(
-        NodeContext node, UserEventState eventState, IMemberView members, OutdatedMembers outdated, PeerClient peers,
+        NodeContext node, UserEventState eventState, IMemberView members, PeerClient peers,
         EventStore? store, StoredDelivery? stored, CutOffDetector cutOff, AbsentMembers absent)
         : base(node)
     {
@@ -120,7 +120,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue, IQueueDirecto
         SignatureRecovery.Run(node, _table, stored?.Writer, _storeEnd);
         _table.OnForgotten = _classifier.ReportForgotten;
         _marker = new JobMarker(node, eventState, _table, _registry, _classifier);
-        _guard = new MinorityGuard(node, eventState, _peers, _table, outdated, stored?.Unsent);
+        _guard = new MinorityGuard(node, eventState, _peers, _table, stored?.Unsent);
         _attempts = new JobAttempts(node, _peers, _table, _updater);
         _backoffPolicy = new BackoffPolicy(node, _registry, _attempts);
         _requester = new LeaseRequester(
@@ -134,7 +134,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue, IQueueDirecto
         _arrivals = new ArrivalWaits(node, _table, _peers, _antiEntropy, stored?.Writer, MayLackJobs);
         Administration = new QueueAdministration(
             node, eventState, _peers, _table, _classifier, _updater, _attempts, _registry, _guard, _requester,
-            _replicator, outdated, _withdrawals, _scanner, _unhandled, new JobObstacles(node, _table, _registry),
+            _replicator, _withdrawals, _scanner, _unhandled, new JobObstacles(node, _table, _registry),
             _arrivals, new CutOffMembers(node, members, _peers, absent));
         Conditions = new QueueConditions(node, _peers, _table, _registry, Administration);
         Leaving = new LeavingJobs(node, _peers, _table, _attempts, _updater, _guard);
@@ -501,9 +501,6 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue, IQueueDirecto
     /// <inheritdoc cref="CompletionIndex.CompletionsOf"/>
     public JobCompletion[] CompletionsOf(EventId id) => _table.Completions.CompletionsOf(id);
 
-    /// <inheritdoc cref="CompletionIndex.MarkWitnessed"/>
-    public bool HasWitnessedEnd(EventId id) => _table.Completions.IsWitnessed(id);
-
     /// <summary>The event is a job that has neither ended nor failed.</summary>
     public bool IsOpen(EventId id) =>
         _table.Find(id) is { Queue.IsDeclared: true, State.Phase: not JobPhase.Failed };
@@ -713,10 +710,6 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue, IQueueDirecto
                 break;
             case JobNotification call:
                 _requester.HandleNotification(call, from, now);
-                break;
-            case JobCompletions done:
-                done.Completions.ForEach(completion => _updater.Apply(completion, now));
-                _peers.Send(from, new UpdateAck(done.Token), now);
                 break;
             case JobUpdates updates:
                 foreach (JobUpdate update in updates.Updates)

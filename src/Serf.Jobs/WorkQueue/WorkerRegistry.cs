@@ -451,7 +451,7 @@ internal sealed class WorkerRegistry(
             further |= HelloTraits.HasWaiting;
         }
 
-        if (_timeouts.Count > 0 && peer.Member.Release.ReadsJobTimeouts)
+        if (_timeouts.Count > 0)
         {
             further |= HelloTraits.HasTimeouts;
         }
@@ -466,7 +466,7 @@ internal sealed class WorkerRegistry(
             further |= HelloTraits.HasSigners;
         }
 
-        if (_shared.Count > 0 && peer.Member.Release.ReadsSharedQueues)
+        if (_shared.Count > 0)
         {
             further |= HelloTraits.HasShared;
         }

@@ -39,15 +39,10 @@ internal sealed class JobConnection(
         _ = WatchAsync();
         try
         {
-            if (work.Backoff is not null)
-            {
-                await RequireBackoffAsync(cancel).ConfigureAwait(false);
-            }
-
             RpcResponse reply = await connection.Call(RpcCommands.Work, work with { Confirms = true }, Take)
                 .WaitAsync(cancel).ConfigureAwait(false);
             _sequence = reply.Error == RpcNames.UnsupportedCommand
-                ? throw new ClusterException(ClusterError.Unsupported, "The agent is too old to pass jobs to clients.")
+                ? throw ClusterErrors.OldAgent()
                 : AgentErrors.Check(reply).Sequence;
         }
         catch (Exception)
@@ -94,17 +89,6 @@ internal sealed class JobConnection(
     }
 
     public void Close() => connection.Close();
-
-    // An agent that ignores the option would use up retries for hours within minutes.
-    private async Task RequireBackoffAsync(CancellationToken cancel)
-    {
-        RpcResponse reply = await connection.Call(RpcCommands.Queues).WaitAsync(cancel).ConfigureAwait(false);
-        if (reply.Error == RpcNames.UnsupportedCommand
-            || !AgentConnection.Read<QueueList>(AgentErrors.Check(reply).Body).TakesBackoff)
-        {
-            throw new ClusterException(ClusterError.Unsupported, "A backoff needs an agent of release 2.0 or later.");
-        }
-    }
 
     private async Task WatchAsync()
     {

@@ -64,6 +64,12 @@ internal sealed class JobWorker(
                 ClusterError.Unsupported, "The agent is HashiCorp Serf, which has no work queues.");
         }
 
+        // It would skip options such as the backoff.
+        if (link.Session.Release is { IsKnown: true, IsSupported: false })
+        {
+            throw ClusterErrors.OldAgent();
+        }
+
         AgentConnection connection = await link.ConnectAsync(cancel).ConfigureAwait(false);
         connection.WatchAgent(link.Timeout);
         JobConnection jobs = new(connection, work, handler, feed, _stopping.Token);

@@ -42,4 +42,7 @@ internal static class ClusterErrors
         string text = $"{exception.GetType().Name}: {exception.Message}".ReplaceLineEndings(" ");
         return text.Length > FailureLengthMax ? text[..FailureLengthMax] : text;
     }
+
+    public static ClusterException OldAgent() =>
+        new(ClusterError.Unsupported, "The agent is too old: jobs need Serf.Native 2.0 or later.");
 }

@@ -113,8 +113,8 @@ public sealed class DelaySenderTests : BlackboxTest
         Require.Tool("python3");
         Agent peer = StartPeer("peer");
 
-        AssertFails("Serf.Native 1.24 or later", peer.CliOf(Binaries.Ours, "event", "-delay=1s", "mail"));
-        AssertFails("Serf.Native 1.24 or later", SendWithPython(peer, "1"));
+        AssertFails("Serf.Native 2.0 or later", peer.CliOf(Binaries.Ours, "event", "-delay=1s", "mail"));
+        AssertFails("Serf.Native 2.0 or later", SendWithPython(peer, "1"));
     }
 
     [Fact]

@@ -202,7 +202,7 @@ public sealed class ClusterLongEventTests
     }
 
     [Theory]
-    [InlineData("1.23.0")]
+    [InlineData("1.24.0")]
     public void An_outdated_member_gets_each_event_as_a_message_of_its_own(string release)
     {
         ClusterWorld world = new(9);

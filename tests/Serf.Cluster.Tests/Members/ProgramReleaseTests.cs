@@ -29,10 +29,10 @@ public sealed class ProgramReleaseTests
     [InlineData("1.1.0", false, false)]
     [InlineData("1.11.68.20261222", true, false)] // 1.12.33, built without its history
     [InlineData("1.12.33", true, false)]
-    [InlineData("1.23.0", true, false)]
-    [InlineData("1.24.0", false, true)]
+    [InlineData("1.24.0", true, false)]
     [InlineData("2.0.1", false, true)]
-    public void A_release_before_1_24_works_apart(string version, bool worksApart, bool isSupported)
+    [InlineData("3.11.0", false, true)]
+    public void A_release_before_2_0_works_apart(string version, bool worksApart, bool isSupported)
     {
         ProgramRelease release = ProgramRelease.Parse(version);
 
@@ -70,8 +70,8 @@ public sealed class ProgramReleaseTests
 
     [Theory]
     [InlineData("1.1.0", true)]
-    [InlineData("1.23.0", true)]
-    [InlineData("1.24.0", false)]
+    [InlineData("1.24.0", true)]
+    [InlineData("2.0.0", false)]
     public void A_target_is_refused_beside_a_release_that_is_not_supported(string release, bool isRefused)
     {
         ClusterWorld world = ClusterWorld.Joined(1, 1, ClusterWorld.Plain with { AnnouncedRelease = ProgramRelease.Parse(release) });

@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Fixtures;
 using Serf.Jobs.Handlers;
@@ -44,28 +43,16 @@ public sealed class JobFateTests
         Assert.Equal((verdict, 1), (outcome.Verdict, outcome.CountedCount));
     }
 
-    [Theory]
-    [InlineData(false, OutcomeVerdict.Success, JobFate.Succeeded)]
-    [InlineData(true, OutcomeVerdict.JobWithoutResult, JobFate.Ended)]
-    internal void The_success_of_a_job_that_has_called_leave_is_doubted_only_beside_release_1_24(
-        bool hasEarlierMember, OutcomeVerdict verdict, string state)
+    [Fact]
+    public void The_success_of_a_job_that_has_called_leave_is_believed()
     {
-        if (hasEarlierMember)
-        {
-            SerfOptions options = ClusterWorld.Plain with { AnnouncedRelease = new ProgramRelease(1, 24, 0) };
-            SerfHost earlier = _world.Add("earlier", options, store: new MemoryDirectory());
-            earlier.Runs = new Book(RunState.NoHandler);
-            earlier.Join([_worker]);
-            _world.Run(12);
-        }
-
         EventId id = Run(RunOutcome.Success, leaves: true);
         _world.Kill(_worker);
         _world.Run(60);
 
         EventOutcome outcome = Wait(_sender, id);
 
-        Assert.Equal((verdict, state), (outcome.Verdict, outcome.Fate?.State));
+        Assert.Equal((OutcomeVerdict.Success, JobFate.Succeeded), (outcome.Verdict, outcome.Fate?.State));
     }
 
     [Fact]

@@ -268,8 +268,8 @@ public sealed class ResultCollectorTests
     }
 
     [Theory]
-    [InlineData("1.23.0", "n0=Ended old=Foreign", false)]
-    [InlineData("1.24.0", "n0=Ended old=Ended", true)]
+    [InlineData("1.24.0", "n0=Ended old=Foreign", false)]
+    [InlineData("2.0.0", "n0=Ended old=Ended", true)]
     public void Only_a_supported_release_is_asked_and_answered(string release, string states, bool isAnswered)
     {
         ClusterWorld world = ClusterWorld.Joined(1, seed: 1, _ours);

@@ -26,6 +26,18 @@ public class ResultResponseTests
     }
 
     [Fact]
+    public void Further_fields_after_the_results_are_skipped()
+    {
+        HandlerResult result = new("command", 3, "", TimeSpan.Zero, 0, [], true);
+        using ByteBuffer answer = new();
+        ResultResponse.Write(7, "n1"u8, new EventReport(RunState.Ended, [result]), 100, answer);
+
+        EventReport? report = ResultResponse.Read([.. answer.Written, 0x80, 0, 0xFF], out _, out _);
+
+        Assert.Equal(3, Assert.Single(report!.Results).Attempt);
+    }
+
+    [Fact]
     public void The_holder_of_the_output_comes_before_the_other_prefixes()
     {
         EventReport report = new(RunState.Waiting, []) { Holder = new(300, "app"), Fetched = 5 };

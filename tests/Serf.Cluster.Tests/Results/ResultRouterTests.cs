@@ -17,9 +17,9 @@ public sealed class ResultRouterTests : IReportingStore, IResultSink
     private bool _isHeld;
 
     [Theory]
-    [InlineData("1.24.0", "1.24.0", true)]
-    [InlineData("1.23.0", "1.24.0", false)]
-    [InlineData("1.24.0", "1.23.0", false)]
+    [InlineData("2.0.0", "2.0.0", true)]
+    [InlineData("1.24.0", "2.0.0", false)]
+    [InlineData("2.0.0", "1.24.0", false)]
     public void Only_members_that_know_indirect_messages_take_part(string asked, string relay, bool isAnswered)
     {
         Start(ProgramRelease.Current, ProgramRelease.Parse(asked), ProgramRelease.Parse(relay));
@@ -29,8 +29,8 @@ public sealed class ResultRouterTests : IReportingStore, IResultSink
     }
 
     [Theory]
-    [InlineData("1.24.0", true)]
-    [InlineData("1.23.0", false)]
+    [InlineData("2.0.0", true)]
+    [InlineData("1.24.0", false)]
     public void A_member_that_no_packet_reaches_is_asked_in_a_call(string release, bool isAnswered)
     {
         Start(ProgramRelease.Current, ProgramRelease.Parse(release));

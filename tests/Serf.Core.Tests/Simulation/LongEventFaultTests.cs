@@ -12,7 +12,7 @@ using Xunit;
 namespace Serf.Core.Tests.Simulation;
 
 /// <summary>
-/// What events and jobs of 4 kB cost, and how late faults make them. Members that announce release 1.23 use no tree,
+/// What events and jobs of 4 kB cost, and how late faults make them. Members that announce release 1.24 use no tree,
 /// and so are the measure.
 /// </summary>
 [Trait("Category", "Long")]
@@ -21,7 +21,7 @@ public sealed class LongEventFaultTests
     private const int PayloadSize = 4000;
     private const int EventCount = 20;
 
-    private static readonly ProgramRelease _earlier = ProgramRelease.Parse("1.23.0");
+    private static readonly ProgramRelease _earlier = ProgramRelease.Parse("1.24.0");
 
     public enum Fault
     {

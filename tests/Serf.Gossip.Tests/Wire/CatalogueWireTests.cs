@@ -143,7 +143,7 @@ public sealed class CatalogueWireTests
             "Leave=0 Join=1 PushPull=2 UserEvent=3 Query=4 QueryResponse=5 ConflictResponse=6 KeyRequest=7 "
             + "KeyResponse=8 Relay=9 StoreRequest=200 StoreResponse=201 ResultRequest=202 ResultResponse=203 "
             + "LeaseRequest=204 LeaseResponse=205 JobNotification=206 JobCompletions=207 UpdateAck=208 JobStreamed=209 "
-            + "RetiredVoteRequest=210 RetiredVoteResponse=211 JobHello=212 JobUpdates=213 "
+            + "JobHello=212 JobUpdates=213 "
             + "JobTableRequest=214 JobTableResponse=215 Once=216 "
             + "OutputRequest=217 OutputResponse=218 Indirect=219 PieceRequest=220 PieceResponse=221 Call=222 "
             + "EventBatch=223 JobRelay=224 KeptTable=225 TreeEvent=226 TreeReceipt=227 CopyRequest=228 CopyResponse=229",

@@ -172,7 +172,6 @@ public sealed class RetryBackoffTests
     public void A_wrong_option_is_refused(string handler) =>
         Assert.Contains("backoff", Assert.Throws<SerfException>(() => HandlerRule.Parse(handler)).Message, StringComparison.Ordinal);
 
-    // Release 1.24 reads the same bytes as a delay of 255 seconds, and a further node.
     [Fact]
     public void A_pause_is_stored_in_the_fields_of_earlier_releases()
     {

@@ -34,7 +34,7 @@ public sealed class JobAntiEntropyTests
         Assert.False(outgoing.Serf.Jobs.SharesWork);
 
         EventId id = new(1, 1);
-        Hear(other, "node"u8, new JobCompletions(1, [new JobCompletion(id, JobOutcome.Ok, Node: 7, At: 1)]));
+        Hear(other, "node"u8, new JobUpdates(1, [new(id, new JobCompletion(id, JobOutcome.Ok, Node: 7, At: 1), null)]));
         world.Run(30);
 
         Assert.NotNull(node.Serf.Jobs.Queues.FindEnd(id));

@@ -126,7 +126,6 @@ public sealed class JobFilesTests
 
     [Theory]
     [InlineData("no room")]
-    [InlineData("release 1.24")]
     [InlineData("cut off")]
     public void A_sender_whose_files_no_member_takes_says_so(string cause)
     {
@@ -134,7 +133,6 @@ public sealed class JobFilesTests
         {
             other.Lifetime = NodeLifetime.Ephemeral;
             other.FileStoreSize = cause == "no room" ? 100_000 : other.FileStoreSize;
-            other.AnnouncedRelease = cause == "release 1.24" ? new ProgramRelease(1, 24, 0) : other.AnnouncedRelease;
         }
 
         SendWithoutWorker(out _);

@@ -17,14 +17,14 @@ public sealed class JobMarkerTests
     private static readonly ByteString _name = ByteString.FromText("queue");
 
     [Theory]
+    [InlineData("one:queue=work", "2.0.0", true)]
     [InlineData("one:queue=work", "1.24.0", true)]
-    [InlineData("one:queue=work", "1.23.0", true)]
     [InlineData("one:queue=work", "1.1.0", false)]
     [InlineData("one:queue=work", "", false)]
-    [InlineData("user:other=work", "1.24.0", true)]
+    [InlineData("user:other=work", "2.0.0", true)]
     [InlineData("user:other=work", "", false)]
-    [InlineData("user:queue=work", "1.24.0", false)]
-    [InlineData("work", "1.24.0", false)]
+    [InlineData("user:queue=work", "2.0.0", false)]
+    [InlineData("work", "2.0.0", false)]
     public void Only_an_event_that_may_be_a_job_is_marked_and_only_if_no_member_minds(string handler, string release, bool isMarked)
     {
         ClusterWorld world = Cluster(handler, ProgramRelease.Parse(release));
@@ -148,8 +148,8 @@ public sealed class JobMarkerTests
     }
 
     [Theory]
-    [InlineData("1.24.0", 100, true)]
-    [InlineData("1.24.0", 9_100, false)]
+    [InlineData("2.0.0", 100, true)]
+    [InlineData("2.0.0", 9_100, false)]
     [InlineData("", 100, false)]
     public void A_trace_changes_nothing_else_and_is_dropped_if_it_would(string release, int size, bool isKept)
     {
@@ -170,7 +170,7 @@ public sealed class JobMarkerTests
     public void A_trace_is_no_filter_of_a_target_that_has_all_its_filters()
     {
         const string Trace = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
-        ClusterWorld world = Cluster("one:queue=work", ProgramRelease.Parse("1.24.0"));
+        ClusterWorld world = Cluster("one:queue=work", ProgramRelease.Parse("2.0.0"));
         EventTarget target = EventTarget.Of(
             [world.Hosts[0].Serf.Name],
             [.. Enumerable.Range(0, EventTarget.TagCountMax).Select(static number =>

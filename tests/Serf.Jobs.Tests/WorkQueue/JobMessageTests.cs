@@ -45,7 +45,6 @@ public sealed class JobMessageTests
             new LeaseResponse(7, 3, [(LeaseStatus.Granted, default), (LeaseStatus.Done, _mark with { Id = default })]),
             "cd" + From + "07" + "03" + "01" + "03" + End),
         (new JobNotification(0x11223344, 300), "ce" + From + "44332211" + "ac02"),
-        (new JobCompletions(7, [_mark]), "cf" + From + "07" + Id + End),
         (new UpdateAck(7), "d0" + From + "07"),
         (new LeaseResponse(7, 0, [(LeaseStatus.Free, default)]) { States = [(0, _state)] }, "cd" + From + "07" + "00" + "08" + State + "00"),
         (new StreamedMessage(new UpdateAck(7)), "d1" + From + "d0" + "07"),
@@ -94,12 +93,34 @@ public sealed class JobMessageTests
 
     [Theory]
     [MemberData(nameof(Samples))]
-    public void A_message_without_its_last_byte_or_with_one_more_is_refused(int sample)
+    public void A_message_without_its_last_byte_is_refused(int sample) =>
+        Assert.Null(Read(Convert.FromHexString(_samples[sample].Hex)[..^1]));
+
+    [Theory]
+    [MemberData(nameof(Samples))]
+    public void Further_fields_are_skipped(int sample)
     {
         byte[] bytes = Convert.FromHexString(_samples[sample].Hex);
 
-        Assert.Null(Read(bytes[..^1]));
-        Assert.Null(Read([.. bytes, 0x80]));
+        Assert.Equal(bytes, Write(Read([.. bytes, 0x80, 0, 0xFF, 1, 2])!));
+    }
+
+    [Fact]
+    public void Further_fields_of_a_state_are_skipped_and_the_next_update_is_read()
+    {
+        string Updates(string state) => "d5" + From + "07" + Id + "01" + state + Id + "00" + End;
+        string longer = State.Replace("0144332211", "08" + "03ffffff" + "0144332211", StringComparison.Ordinal);
+
+        Assert.NotEqual(State, longer);
+        Assert.Equal(Updates(State), Convert.ToHexStringLower(Write(Read(Convert.FromHexString(Updates(longer)))!)));
+    }
+
+    [Fact]
+    public void The_completions_of_a_worker_before_release_2_0_are_read_as_updates()
+    {
+        JobUpdates updates = Assert.IsType<JobUpdates>(Read(Convert.FromHexString("cf" + From + "07" + Id + End)));
+
+        Assert.Equal((7UL, new JobUpdate(_id, _mark, null)), (updates.Token, Assert.Single(updates.Updates)));
     }
 
     [Theory]
@@ -121,7 +142,6 @@ public sealed class JobMessageTests
         [
             new LeaseRequest(ulong.MaxValue, LeaseRequestKind.Take, 1, 1, [.. Enumerable.Repeat(id, count)]),
             new LeaseResponse(ulong.MaxValue, 1, [.. Enumerable.Repeat((LeaseStatus.Done, mark), count)]),
-            new JobCompletions(uint.MaxValue, [.. Enumerable.Repeat(mark with { Id = new EventId(uint.MaxValue, 1) }, count)]),
         ];
 
         Assert.All(Of(LeaseRequest.JobsPerMessageMax), message => Assert.NotNull(Read(Write(message))));

@@ -48,7 +48,7 @@ public sealed class KeyIndexTests
         Assert.Equal((IdOf(1, 1500), IdOf(2, 3000)), (Find(1), Find(2)));
     }
 
-    // That is all that a rewritten journal keeps, and all that a member with release 1.24 passes on.
+    // That is all that a rewritten journal keeps.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

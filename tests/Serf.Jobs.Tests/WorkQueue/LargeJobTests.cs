@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Files;
-using Serf.Cluster.Members;
 using Serf.Fixtures;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
@@ -17,8 +16,6 @@ namespace Serf.Jobs.Tests.WorkQueue;
 [Trait("Category", "Long")]
 public sealed class LargeJobTests
 {
-    private static readonly ProgramRelease _old = new(1, 24, 0);
-
     private readonly DelayScenario _mail = new("one:mail,retries:1,backoff:10m-10m=work");
 
     private int _orderCount;
@@ -115,16 +112,6 @@ public sealed class LargeJobTests
         _mail.Run(1);
 
         Assert.Equal("invalid manifest", error);
-    }
-
-    [Fact]
-    public void A_worker_with_the_last_release_gets_none()
-    {
-        _mail.Worker.AnnouncedRelease = _old;
-        _mail.Form();
-
-        Assert.Contains($"Upgrade '{_mail.Worker.Name}'", _mail.TrySend(Order(50_000)).Rejection!.Text);
-        Assert.Equal(0, HolderCount);
     }
 
     [Fact]

@@ -81,7 +81,7 @@ public sealed class DelayTests : IAsyncDisposable
     [Fact]
     public async Task An_earlier_agent_gets_no_delayed_job()
     {
-        using RpcRelay relay = new((await StartAsync()).RpcAddress) { HiddenKey = "Keys" };
+        using RpcRelay relay = new((await StartAsync()).RpcAddress) { HiddenKey = "Large" };
 
         await AssertUnsupportedAsync(await _agents.ConnectAsync(new() { Address = relay.Address }));
 

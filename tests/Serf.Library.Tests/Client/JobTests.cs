@@ -144,7 +144,7 @@ public sealed class JobTests : IAsyncDisposable
     public async Task An_agent_that_would_ignore_the_key_gets_no_job()
     {
         (AgentProcess agent, _) = await StartAsync("a");
-        using RpcRelay relay = new(agent.RpcAddress) { HiddenKey = "Keys" };
+        using RpcRelay relay = new(agent.RpcAddress) { HiddenKey = "Large" };
         ISerfCluster client = await _fixture.ConnectAsync(new() { Address = relay.Address });
 
         ClusterException error = await Assert.ThrowsAsync<ClusterException>(
@@ -183,21 +183,19 @@ public sealed class JobTests : IAsyncDisposable
         Assert.Equal(["a", ""], nodes.Distinct());
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_wait_polls_only_an_earlier_agent(bool isEarlier)
+    [Fact]
+    public async Task A_wait_does_not_poll()
     {
         (AgentProcess agent, ISerfCluster worker) = await StartAsync("a");
         await worker.HandleJobsAsync("q", _held.HandleAsync);
-        using RpcRelay relay = new(agent.RpcAddress) { HiddenKey = isEarlier ? "Waits" : null };
+        using RpcRelay relay = new(agent.RpcAddress);
         ISerfCluster client = await _fixture.ConnectAsync(new() { Address = relay.Address });
         string id = await client.SendJobAsync("q", "x");
         await _held.UntilBegunAsync(1);
         int RequestCount() => relay.Requests.Split("\u00a4jobs").Length - 1;
 
         Task<JobResult> result = ResultAsync(client, id);
-        await TestHost.UntilAsync(() => RequestCount() >= (isEarlier ? 3 : 1), "the requests");
+        await TestHost.UntilAsync(() => RequestCount() >= 1, "the request");
 
         // The connection serves other calls meanwhile.
         string second = await client.SendJobAsync("q", "y");
@@ -205,7 +203,7 @@ public sealed class JobTests : IAsyncDisposable
         _held.Release();
 
         Assert.Equal("did x", (await result).Output);
-        Assert.Equal(isEarlier, RequestCount() > 1);
+        Assert.Equal(1, RequestCount());
     }
 
     [Fact]

@@ -39,18 +39,15 @@ public sealed class FatalHandlerExceptionTests
         await CheckJobsAsync(node, runCount: 1);
     }
 
-    [Theory(Timeout = Limit)]
-    [InlineData(null, 1)]
-    [InlineData("Fatal", 2)]
-    public async Task An_agent_does_not_retry_unless_it_is_too_old(string? unknownKey, int runCount)
+    [Fact(Timeout = Limit)]
+    public async Task An_agent_does_not_retry()
     {
         using AgentProcess agent = new(AgentProcess.Ours, "a");
         await agent.StartAsync($"-event-store={agent.Folder}/store");
-        using RpcRelay relay = new(agent.RpcAddress) { HiddenRequestKey = unknownKey };
-        await using TestHost host = await TestHost.StartAsync("app", AddHandler, "Agent=" + relay.Address);
+        await using TestHost host = await TestHost.StartAsync("app", AddHandler, "Agent=" + agent.RpcAddress);
 
-        await CheckEventsAsync(host.Cluster, runCount);
-        await CheckJobsAsync(host.Cluster, runCount);
+        await CheckEventsAsync(host.Cluster, runCount: 1);
+        await CheckJobsAsync(host.Cluster, runCount: 1);
     }
 
     private void AddHandler(SerfBuilder serf) =>

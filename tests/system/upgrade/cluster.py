@@ -63,7 +63,7 @@ class Cluster:
         self.root = root
         self.nodes = [Node(root, number, program) for number in range(1, count + 1)]
 
-    def set_up(self) -> None:
+    def set_up(self, *first_flags: str) -> None:
         """All nodes have handlers for events and files. All but the last are workers."""
         self.nodes[-1].is_worker = False
         script = self.root / "handler"
@@ -78,7 +78,7 @@ class Cluster:
             if not node.has_store:
                 self._configure_without_store(node, handlers)
             elif node is first:
-                node.init(*flags)
+                node.init(*flags, *first_flags)
             else:
                 node.join(first.run("invite", f"-dir={first.directory}"), *flags)
             node.start()

@@ -19,10 +19,9 @@ class Scenario:
         self.agents = [self.sender]
 
     def keep_store(self) -> None:
-        """The earlier release gets the store, as the release's page says, and the setting is removed afterwards."""
         self.begin()
         self.send("missed-by-old")
-        self.start(self.old, f"-event-store={self.root}/stores/worker")
+        self.start(self.old)
         self.send("old")
         self.expect("new", "missed-by-old", "old")
         self.stop()
@@ -30,17 +29,6 @@ class Scenario:
         self.start(self.new)
         self.send("again")
         self.expect("new", "missed-by-old", "old", "missed-by-new", "again")
-
-    def use_other_store(self) -> None:
-        """The default store lacks an event that the node has handled."""
-        self.begin()
-        self.start(self.old, f"-event-store={self.root}/other")
-        self.send("old")
-        self.expect("new", "old")
-        self.stop()
-        self.start(self.new)
-        self.send("again")
-        self.expect("new", "old", "again")
 
     def visit_two_clusters(self) -> None:
         """Each is one node of the earlier release, and has a job."""
@@ -67,9 +55,9 @@ class Scenario:
         self.expect("new")
         self.stop()
 
-    def start(self, program: Program, *flags: str) -> None:
+    def start(self, program: Program) -> None:
         worker = PlainAgent(program.path, "worker", "127.0.41.2", self.root, f"-join={self.sender.host}",
-                            f"-event-handler=user:item=cat >>'{self.runs}'", *flags)
+                            f"-event-handler=user:item=cat >>'{self.runs}'")
         self.agents.append(worker)
         worker.start()
         wait_for("the worker has joined", lambda: "worker" in self.sender.run("members", "-status=alive"))
@@ -93,7 +81,7 @@ def jobs_on(agent: PlainAgent) -> list[str]:
 
 def main() -> int:
     old, new = Program(sys.argv[1]), Program(sys.argv[2])
-    for play in Scenario.keep_store, Scenario.use_other_store, Scenario.visit_two_clusters:
+    for play in Scenario.keep_store, Scenario.visit_two_clusters:
         scenario = Scenario(old, new, play.__name__)
         try:
             play(scenario)

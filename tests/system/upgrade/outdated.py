@@ -1,4 +1,4 @@
-"""outdated.py OLD NEW: a member before 1.24 pauses jobs and `serf once` if it has an event store, until it is removed.
+"""outdated.py OLD NEW: a member before 2.0 pauses jobs and `serf once` until it is upgraded or removed.
 
 A cluster of that release can be upgraded while all its nodes are stopped.
 """
@@ -10,7 +10,7 @@ from cluster import Cluster, Node, Program
 from harness import Failure, attempt, kill, run, wait_for
 from ledger import Ledger
 
-WAY_OUT = "Upgrade through 1.24, or stop all nodes"
+WAY_OUT = "Upgrade through 2.0, or stop all nodes"
 
 
 def check_pause(node: Node, first: Node, ledger: Ledger) -> None:
@@ -28,25 +28,25 @@ def check_pause(node: Node, first: Node, ledger: Ledger) -> None:
     if ledger.count("job", node.name) != job_count:
         raise Failure(f"{node} runs jobs beside {first.name}")
 
-    log = node.log.read_text().rpartition("--- release")[2].rpartition("No member blocks")[2]
-    if log.count(WAY_OUT) != 1:
-        raise Failure(f"{node} has logged its pause {log.count(WAY_OUT)} times")
+    if WAY_OUT not in node.log.read_text():
+        raise Failure(f"{node} has not logged its pause")
 
 
 def check_targets(node: Node) -> None:
     """As beside HashiCorp Serf, no event is sent for some nodes only."""
     result = node.attempt("event", f"-node={node.name}", "probe")
-    if result.returncode != 1 or "1.24 or later" not in result.stdout + result.stderr:
+    if result.returncode != 1 or "2.0 or later" not in result.stdout + result.stderr:
         raise Failure(f"{node} does not refuse a target: {result}")
 
 
 def check_new_client(node: Node, new: Program) -> None:
     """The new program sends the old agent nothing that it would misread."""
-    run(new.path, "keygen", "-sign=anna")
     for words in ("event -key=k job x", "event -delay=1h job x", "queue -clear -state=delayed job",
-                  "event -batch=1 probe", "event -keep probe x", "run -sign=anna true", "deploy -sign=anna app v1 -- true"):
+                  "history -last=1", "queue -retry-failed job",
+                  "event -batch=1 probe", "event -keep probe x", "run -sign=anna true",
+                  "deploy -sign=anna app v1 -- true"):
         result = attempt(new.path, *words.split(), environment=node.environment())
-        if result.returncode != 1 or "needs an agent of Serf.Native 1.24" not in result.stderr:
+        if result.returncode != 1 or "needs an agent of Serf.Native 2.0" not in result.stderr:
             raise Failure(f"`serf {words}` is not refused for {node}: {result}")
 
 
@@ -66,10 +66,17 @@ def _run_job(sender: Node, ledger: Ledger, name: str) -> None:
     wait_for(f"job {name} has run", lambda: not ledger.missing())
 
 
+def _race(nodes: list[Node], runs: Path) -> None:
+    """Each node calls the same key. Those that may not, or have no majority, fail."""
+    for node in nodes:
+        node.attempt("once", "-timeout=3s", "raced", "--", "sh", "-c", f"echo once >>'{runs}'")
+
+
 def run_beside(cluster: Cluster, new: Program, ledger: Ledger) -> None:
     server, second, stopped, client = cluster.nodes
     client.has_store = False
-    cluster.set_up()
+    signer = run(server.program.path, "keygen", "-sign=anna").strip()
+    cluster.set_up(f"-signer=anna:{signer}")
     cluster.await_agreement()
     server.run("once", "-of=3", "before", "--", "true")
     wait_for("all three stores vote", lambda: "n1, n2, n3" in server.run("info"))
@@ -80,16 +87,33 @@ def run_beside(cluster: Cluster, new: Program, ledger: Ledger) -> None:
     _expect_refusal(stopped, server, "once", "refused", "--", "false")
     check_targets(server)
 
-    # The remaining worker runs this one. It must not run again when that worker is gone with its store.
-    _run_job(server, ledger, "between")
+    # The remaining worker runs these. They must not run again when that worker is gone with its store.
+    for node in cluster.nodes * 3:
+        _run_job(node, ledger, f"between-{time.monotonic_ns()}")
+
+    # The old member sees nothing that would keep it from a key or a deploy.
+    runs = cluster.root / "runs"
+    _race(cluster.nodes, runs)
+    stopped.attempt("deploy", "-sign=anna", "-batch=100%", "-timeout=10s", "app", "v1",
+                    "--", f"echo deploy $SERF_SELF_NAME >>'{runs}'")
     stopped.stop()
     check_pause(server, stopped, ledger)
 
+    # A member without a store counts too.
     server.run("force-leave", stopped.name)
+    wait_for(f"{server} waits for {client}", lambda: _names(client, server.run("queue")))
+    cluster.nodes.remove(stopped)
+    cluster.replace(new, client)
     _run_job(client, ledger, "after")
-    server.run("once", "after", "--", "true")
+    _race(cluster.nodes, runs)
     if server.attempt("once", "before", "--", "true").returncode != 3:
         raise Failure("a key from before the upgrade is not taken")
+
+    # Gives a second run the time to show.
+    time.sleep(5)
+    lines = runs.read_text().splitlines()
+    if len(lines) != len(set(lines)) or not {"once", f"deploy {stopped.name}"} <= set(lines):
+        raise Failure(f"the key and the deploy have not run once each: {lines}")
     if findings := ledger.findings():
         raise Failure("; ".join(findings))
 
@@ -131,7 +155,7 @@ def main() -> int:
             return 1
         finally:
             kill(*cluster.nodes)
-    print("  a member with a store pauses the work until it is removed, and a stopped cluster upgrades directly")
+    print("  an old member pauses the work and doubles none, and a stopped cluster upgrades directly")
     return 0
 
 

@@ -42,16 +42,15 @@ def run(cluster: Cluster, old: Program) -> None:
     start_container(earlier, server)
     start_container(through_old, earlier)
     cluster.await_agreement()
-    expect_signers(through_new, ["*", "mail"])
-    if "does not tell which names need a signature" not in through_old.log.read_text():
-        raise Failure(f"{through_old} has not said that it inherits no signers")
+    for node in through_new, earlier, through_old:
+        expect_signers(node, ["*", "mail"])
 
-    # A container that has joined with the earlier release stays as it is.
+    # A container that has joined with the earlier release keeps its signers.
     earlier.stop()
     earlier.install(server.program)
     earlier.start()
     cluster.await_agreement()
-    expect_signers(earlier, [])
+    expect_signers(earlier, ["*", "mail"])
     server.run("run", f"-sign={cluster.root}/anna", f"-node={earlier.name}", "true")
 
     for node in server, through_new, through_old:

@@ -85,7 +85,8 @@ internal static class StoreLoader
         directory = new FallbackDirectory(directory, log) { IsOpening = true };
         StoreHeader head = ReadHead(directory, options, log);
 
-        // Release 1.24 drops the line when it uses the store after a rollback. That does not make this another machine.
+        // A store that was configured before, or is from release 1.24, lacks the line. That does not make this another
+        // machine.
         if (head.Machine == 0 && options.Machine != 0)
         {
             head.Machine = options.Machine;

@@ -29,9 +29,6 @@ internal sealed class ClusterReturn(
     // Members that get this node's clock at once. The others get it with their next event or state exchange.
     private const int InformedCountMax = 32;
 
-    // The first release in which an agent has a store unless it is told otherwise.
-    private const int FirstMajor = 2;
-
     private static readonly TimeSpan _recordDelay = TimeSpan.FromSeconds(1);
 
     private readonly ulong _startPosition = store.End;
@@ -42,7 +39,7 @@ internal sealed class ClusterReturn(
     private readonly bool _hasPastEvents = store.HasPast || store.End > 0;
     private uint[] _peers = [.. store.Peers];
 
-    // An agent of 1.24 has last met the cluster with this store, as its configured one, and has dropped the peers.
+    // An agent has last met the cluster with this store as its configured one, which records no peers.
     private readonly bool _wasConfigured = store.HasPast && store.Peers.Count == 0;
 
     // The join addresses at which the node has had members.
@@ -170,7 +167,7 @@ internal sealed class ClusterReturn(
         // The peer has not believed this node's digest. Members whose clocks are behind send events that it refuses.
         bool isAhead = !sharesLineage && peer.EventTime < eventState.TimeMin;
         ByteString name = digest?.Node ?? default;
-        bool isBelieved = sharesLineage && members.Find(name.Span) is { Release.ReadsTentativeDigests: true };
+        bool isBelieved = sharesLineage && members.Find(name.Span) is { Release.IsSupported: true };
         if (!isBelieved && (digest is not null || isAhead))
         {
             Node.Later(at => Introduce(name, isAhead, at));
@@ -285,8 +282,7 @@ internal sealed class ClusterReturn(
     // After a rollback and a second upgrade, the cluster remembers the other program. A snapshot is more exact.
     private bool HasRunWithoutStore(StoreDigest? digest)
     {
-        if (Node.Snapshot is not null
-            || members.Find(Node.Name.Span) is not { SharesWork: true, Release.Major: >= FirstMajor })
+        if (Node.Snapshot is not null || members.Find(Node.Name.Span) is not { SharesWork: true })
         {
             return false;
         }
@@ -296,19 +292,8 @@ internal sealed class ClusterReturn(
             return true;
         }
 
-        if (Node.Swim.OwnMetaAtPeer is not { } meta)
-        {
-            return false;
-        }
-
-        // The manual says to give this store to 1.24 after a rollback. Then it has all that the node has handled.
-        ProgramRelease last = ProgramRelease.In(meta);
-        if (_wasConfigured && last.IsSupported)
-        {
-            return false;
-        }
-
-        return last.Major < FirstMajor;
+        // HashiCorp Serf and releases before 2.0 have no default store.
+        return Node.Swim.OwnMetaAtPeer is { } meta && !ProgramRelease.In(meta).IsSupported;
     }
 
     private void Skip(ulong until)

@@ -17,7 +17,7 @@ internal sealed class StoreDigest
 
     private const byte Version = 1;
 
-    // Release 1.24 ignores this version. It would adopt the lineages, and two clusters would then seem to share a past.
+    // Its reader must not adopt the lineages, or two clusters would seem to share a past.
     private const byte TentativeVersion = 2;
 
     private const byte SawNoStoreFlag = 2;

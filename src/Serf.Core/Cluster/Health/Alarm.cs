@@ -67,9 +67,6 @@ internal sealed record Alarm(string Kind, string Name, string Text, string Reaso
 /// <param name="Unanswered">Live members that have not answered, and may have more.</param>
 internal sealed record AlarmReport(List<Alarm> Alarms, List<string> Unanswered)
 {
-    /// <summary>It has the <see cref="MemberAlarms"/>. That of release 1.24 lacks them.</summary>
-    public bool CoversMembers { get; init; }
-
     public TurnReport Turns { get; init; } = TurnReport.Empty;
 
     /// <summary>Those of <see cref="KeptNotices"/>, and the one of the kind <see cref="Alarm.Voters"/>.</summary>

@@ -1,5 +1,4 @@
 using System;
-using Serf.Cluster.Members;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 
@@ -9,8 +8,7 @@ namespace Serf.Cluster.Results;
 /// Finds out whether a live worker still runs a job that has left the table
 /// (<c>docs/protocol/queue.md#freed-keys</c>).
 /// </summary>
-internal sealed class LastingRuns(
-    NodeContext node, IMemberView members, WorkQueueCoordinator workQueue, ResultCollector results)
+internal sealed class LastingRuns(NodeContext node, WorkQueueCoordinator workQueue, ResultCollector results)
 {
     // A worker that is silent for so long may be cut off, and may run the job.
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
@@ -18,8 +16,7 @@ internal sealed class LastingRuns(
     /// <inheritdoc cref="RunSurvey"/>
     public void Survey(EventId id, ByteString queue, Action<bool, Instant> onAnswered, Instant now)
     {
-        Answers answers = new(
-            node, members, name => workQueue.MayBeWorker(name, queue), onAnswered, until: now + _timeout);
+        Answers answers = new(node, name => workQueue.MayBeWorker(name, queue), onAnswered, until: now + _timeout);
         string? rejection = results.Watch(
             id, follows: false, retry: default, outputSizeMax: 0, _timeout, answers, now, only: default,
             unknownLimit: null);
@@ -30,8 +27,7 @@ internal sealed class LastingRuns(
     }
 
     private sealed class Answers(
-        NodeContext context, IMemberView members, Predicate<ByteString> mayBeWorker, Action<bool, Instant> onAnswered,
-        Instant until)
+        NodeContext context, Predicate<ByteString> mayBeWorker, Action<bool, Instant> onAnswered, Instant until)
         : IResultSink
     {
         private bool _mayRun;
@@ -42,9 +38,6 @@ internal sealed class LastingRuns(
         {
             // A worker that says Queued has not heard of the end, and may take the job.
             _mayRun |= report.State is RunState.Taken or RunState.Queued;
-
-            // Release 1.24 does not say for which of its handlers it waits.
-            _mayRun |= report.State == RunState.Waiting && members.Find(node.Span)?.Release.TellsEndsOfJobs != true;
         }
 
         public void Ended() => context.Later(now => onAnswered(!_mayRun && now < until, now));

@@ -159,12 +159,12 @@ internal sealed class ResultResponse(ulong token, EventReport report, int output
         bool isWaiting = (RunState)(state & StateBits) == RunState.Waiting;
         string signer = (state & HasSigner) != 0 ? ByteText.FromBytes(parts.Text()) : "";
         List<HandlerResult> results = [];
-        while (!parts.Rest.IsEmpty && results.Count < Limits.RunResultCountMax)
+        while (parts.HasItem(results.Count < Limits.RunResultCountMax))
         {
             results.Add(HandlerResult.Read(ref parts));
         }
 
-        return parts.IsDamaged || !parts.Rest.IsEmpty
+        return parts.IsDamaged
             ? null
             : new EventReport((RunState)(state & StateBits), results, (state & KeepsEvents) != 0)
             {

@@ -25,7 +25,7 @@ internal sealed class ResultParts : INodeExtension
         Collector = new ResultCollector(
             _node, _members, parts.Membership, parts.EventState, parts.Peers, _router, workQueue, node.Files, Outputs,
             parts.Events.Stored?.Writer);
-        Runs = new LastingRuns(_node, _members, workQueue, Collector);
+        Runs = new LastingRuns(_node, workQueue, Collector);
         Commands = new CommandShutdown(_node, _members, Collector);
     }
 

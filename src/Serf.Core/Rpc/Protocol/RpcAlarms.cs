@@ -13,13 +13,11 @@ internal record struct AlarmsReply(IReadOnlyList<RpcAlarm> Alarms, IReadOnlyList
     private IReadOnlyList<RpcTurn>? _turns;
     private IReadOnlyList<ByteString>? _stopped;
     private IReadOnlyList<RpcAlarm>? _notices;
-    private bool _coversMembers;
 
     public static AlarmsReply Of(AlarmReport report) => new(
         report.Alarms.ConvertAll(RpcAlarm.Of), report.Unanswered.ConvertAll(ByteString.FromText))
     {
         _turns = report.Turns.Claims.ConvertAll(static claim => new RpcTurn(claim.ToBytes(), claim.Node)),
-        _coversMembers = report.CoversMembers,
         _stopped = report.Turns.Stopped,
         _notices = report.Notices.ConvertAll(RpcAlarm.Of),
     };
@@ -28,7 +26,6 @@ internal record struct AlarmsReply(IReadOnlyList<RpcAlarm> Alarms, IReadOnlyList
         [.. (Alarms ?? []).Select(static alarm => alarm.ToAlarm())],
         [.. (Unanswered ?? []).Select(static name => name.ToString())])
     {
-        CoversMembers = _coversMembers,
         Turns = new([.. (_turns ?? []).Select(static turn => turn.ToClaim()).OfType<TurnClaim>()], [.. _stopped ?? []]),
         Notices = [.. (_notices ?? []).Select(static notice => notice.ToAlarm())],
     };
@@ -36,7 +33,9 @@ internal record struct AlarmsReply(IReadOnlyList<RpcAlarm> Alarms, IReadOnlyList
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Alarms = fields.Records(0, "Alarms"u8, Alarms);
-        _coversMembers = fields.Flag(5, "CoversMembers"u8, _coversMembers, isOptional: true);
+
+        // Without it, a client of 2.0 adds alarms about members itself.
+        _ = fields.Flag(5, "CoversMembers"u8, true, isOptional: true);
         if (fields.Includes(_notices is { Count: > 0 }))
         {
             _notices = fields.Records(4, "Notices"u8, _notices ?? []);
@@ -75,7 +74,7 @@ internal record struct RpcAlarm(
     string Kind, string Name, string Text, string Reason, IReadOnlyList<ByteString> Nodes, string Id, string Remedy)
     : IRecord
 {
-    // It stands in place of Name in the alarm of a queue, which is where release 1.24 reads it.
+    // It stands in place of Name in the alarm of a queue, which is where release 2.0 reads it.
     private string? _queue;
 
     public static RpcAlarm Of(Alarm alarm)

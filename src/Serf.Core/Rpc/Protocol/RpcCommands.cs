@@ -104,7 +104,6 @@ internal static class RpcCommands
     public static readonly RpcCommand<QueueRequest> CreateQueue = new("create-queue", RpcResponseForm.Body);
     public static readonly RpcCommand<QueueRequest> ClearQueue = new("clear-queue", RpcResponseForm.Body);
 
-    // Not a field of clear-queue: an agent before 1.24 would skip that, and cancel the waiting jobs.
     public static readonly RpcCommand<QueueRequest> ClearFailedJobs = new("clear-failed-jobs", RpcResponseForm.Body);
     public static readonly RpcCommand<QueueRequest> DeleteQueue = new("delete-queue", RpcResponseForm.Body);
     public static readonly RpcCommand<WorkRequest> Work = new("work", RpcResponseForm.Opening);

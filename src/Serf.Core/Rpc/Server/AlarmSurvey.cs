@@ -135,7 +135,6 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock, Func<string?>
     private AlarmReport Completed(AlarmReport report) => report with
     {
         Alarms = [.. OfMembers(), .. report.Alarms, .. QueueAlarms.Of(node.Jobs.WorkQueue.Conditions.List(clock.Now))],
-        CoversMembers = true,
     };
 
     private List<Alarm> OfMembers()

@@ -23,9 +23,6 @@ internal sealed partial class RpcSession
         Queues.NotReadyReason)
     {
         IsCurrent = true,
-        TakesBackoff = true,
-        TakesLargeJobs = true,
-        TakesWaits = _agent.JobEnds is not null,
         HasSuccessor = _agent.Jobs.HasSuccessor,
     });
 

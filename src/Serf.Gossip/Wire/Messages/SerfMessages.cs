@@ -344,9 +344,7 @@ internal enum SerfMessageType : byte
     UpdateAck = 208,
     JobStreamed = 209,
 
-    // The votes of release 1.12. These two numbers must not be used again.
-    RetiredVoteRequest = 210,
-    RetiredVoteResponse = 211,
+    // 210 and 211 were the votes of release 1.12, and must not be used again.
     JobHello = 212,
     JobUpdates = 213,
     JobTableRequest = 214,

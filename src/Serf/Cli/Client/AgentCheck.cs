@@ -5,20 +5,19 @@ using Serf.Rpc.Protocol;
 namespace Serf.Cli.Client;
 
 /// <summary>
-/// Keeps a request from an agent that would misread it. One before 1.24 skips a job's key, takes a delay for a filter
-/// and delayed jobs for waiting ones, and runs a batch without its check. A new program beside an old agent is usual
-/// during an upgrade.
+/// Keeps a request from an agent that would misread it. One before 2.0 may skip a job's key or a limit, or run a batch
+/// without its check. A new program beside an old agent is usual during an upgrade.
 /// </summary>
 internal static class AgentCheck
 {
     /// <param name="subject">The flag or the command that needs a current agent.</param>
-    /// <exception cref="CommandException">The agent is HashiCorp Serf, or has a release before 1.24.</exception>
+    /// <exception cref="CommandException">The agent is HashiCorp Serf, or has a release before 2.0.</exception>
     public static void Require(RpcClient client, string subject)
     {
         if (!IsCurrent(client))
         {
             throw new CommandException(
-                $"Error: {subject} needs an agent of Serf.Native 1.24 or later. Upgrade the agent and restart it");
+                $"Error: {subject} needs an agent of Serf.Native 2.0 or later. Upgrade the agent and restart it");
         }
     }
 

@@ -249,8 +249,6 @@ internal static class MessageDecoder
             SerfMessageType.Relay => ("relay", ReadRelay(body, decoded, depth)),
             SerfMessageType.StoreRequest => ("storeRequest", ReadOwn(type, body, decoded)),
             SerfMessageType.StoreResponse => ("storePiece", ReadOwn(type, body, decoded)),
-            SerfMessageType.RetiredVoteRequest => ("voteRequest", ReadOwn(type, body, decoded)),
-            SerfMessageType.RetiredVoteResponse => ("voteAnswer", ReadOwn(type, body, decoded)),
             SerfMessageType.Once => ("once", ReadOwn(type, body, decoded)),
             SerfMessageType.ResultRequest => ("runsRequest", ReadOwn(type, body, decoded)),
             SerfMessageType.ResultResponse => ("runsAnswer", ReadOwn(type, body, decoded)),
@@ -495,8 +493,8 @@ internal static class MessageDecoder
             SerfMessageType.EventBatch => ReadBatch(body),
             SerfMessageType.TreeEvent => ReadTreeEvent(body, depth),
             SerfMessageType.TreeReceipt => ReadTreeReceipt(body),
-            SerfMessageType.KeptTable or SerfMessageType.RetiredVoteRequest or SerfMessageType.RetiredVoteResponse
-                or SerfMessageType.CopyRequest or SerfMessageType.CopyResponse => [new("Size", (long)body.Length)],
+            SerfMessageType.KeptTable or SerfMessageType.CopyRequest or SerfMessageType.CopyResponse =>
+                [new("Size", (long)body.Length)],
             SerfMessageType.PieceRequest when PieceRequest.Read(body) is { } request =>
             [
                 new("ID", request.Id.Span.ToArray()),

@@ -44,8 +44,8 @@ internal static class LastEvents
             client.Call(RpcCommands.History, request);
             client.Follow<HistoryRecord>(Take);
 
-            // With fewer, the history has no more. With more, the agent has release 1.24, and has sent all.
-            if (readCount != request.Last || request.Last == Limits.HistoryCountMax)
+            // With fewer, the history has no more.
+            if (readCount < request.Last || request.Last == Limits.HistoryCountMax)
             {
                 return events;
             }

@@ -60,12 +60,10 @@ internal sealed record TopState(
         }
     }
 
-    /// <summary>
-    /// HashiCorp Serf and release 1.24 have no alarms about members, so the agent's rules are applied to their answers.
-    /// </summary>
+    /// <summary>HashiCorp Serf has no alarms, so the agent's rules for members are applied to its answers.</summary>
     public TopState WithMemberAlarms()
     {
-        if (Alarms is { CoversMembers: true })
+        if (Alarms is not null)
         {
             return this;
         }
@@ -80,8 +78,7 @@ internal sealed record TopState(
             WrongClocks = FaultsOf(ClockErrors),
             MissingVoters = MissingVoters,
         }.List();
-        AlarmReport report = Alarms ?? new([], []);
-        return alarms.Count == 0 ? this : this with { Alarms = report with { Alarms = [.. alarms, .. report.Alarms] } };
+        return alarms.Count == 0 ? this : this with { Alarms = new(alarms, []) };
     }
 
     private static List<KeyValuePair<string, string>> FaultsOf(Tags faults)

@@ -36,7 +36,6 @@ internal sealed class JobWaiter(RpcClient client, Func<RpcClient> connect, JobPr
     private readonly List<SentJob> _jobs = [];
     private long _pollAt;
     private long _connectedAt;
-    private bool? _agentWaits;
     private volatile bool _isInterrupted;
 
     private enum Outcome : byte
@@ -139,9 +138,8 @@ internal sealed class JobWaiter(RpcClient client, Func<RpcClient> connect, JobPr
     // Workers take the oldest jobs first, so the end of the newest is likely to be the end of the wait.
     private void AwaitNewest()
     {
-        _agentWaits ??= client.Queues().TakesWaits;
         long pause = _pollAt - Environment.TickCount64;
-        if (_agentWaits == false || pause <= 0)
+        if (pause <= 0)
         {
             return;
         }

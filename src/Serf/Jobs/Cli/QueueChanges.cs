@@ -29,6 +29,7 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
 
     public int RetryFailed(ByteString name, SignFlag sign)
     {
+        AgentCheck.Require(client, "-retry-failed");
         _ = QueueViews.Select(client, name);
 
         // A job that fails between the two requests is in both lists.
@@ -139,9 +140,7 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
         {
             JobList page = client.Jobs(request);
             jobs.AddRange(page.Jobs);
-
-            // An agent with release 1.24 repeats its first page.
-            if (!page.HasMore || page.Jobs is not [.., RpcJob last] || last.Id == request.After)
+            if (!page.HasMore || page.Jobs is not [.., RpcJob last])
             {
                 return page with { Jobs = jobs };
             }

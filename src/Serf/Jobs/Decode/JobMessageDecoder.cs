@@ -65,8 +65,6 @@ internal static class JobMessageDecoder
                 [new("Chosen", response.Chosen.ConvertAll<object>(static id => ByteString.FromText(id.ToString())))],
         ],
         JobNotification call => [new("NameHash", (long)call.Name), new("LTime", call.Time)],
-        JobCompletions done =>
-            [new("Token", done.Token), new("Marks", done.Completions.ConvertAll(DescribeCompletion))],
         StreamedMessage streamed => Fields(streamed.Inner),
         JobHello hello =>
         [

@@ -189,12 +189,6 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
         int uses = _list.Value || _cancel.IsSet ? 0 : (int)_uses.Value;
         InviteReply reply = client.Invite(
             new InviteRequest(uses, _expires.Value, _address.Value, canceled) { IsEphemeral = _ephemeral.Value });
-        if (_ephemeral.Value && reply.Invites is [{ IsEphemeral: false } made])
-        {
-            _ = client.Invite(new InviteRequest(0, default, "", made.Id));
-            throw new SerfException("this agent is too old for -ephemeral. Upgrade it, or use 'serf join -ephemeral'");
-        }
-
         if (uses == 0)
         {
             List<InviteState> invites = [.. reply.Invites];

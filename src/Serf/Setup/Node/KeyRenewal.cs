@@ -65,7 +65,7 @@ internal sealed class KeyRenewal(SetupFiles files, AgentOptions options, CliCont
         AdmissionResponse admission;
         try
         {
-            admission = Ask(client, keyring);
+            admission = Ask(client);
         }
         catch (SerfException) when (isCurrent)
         {
@@ -100,21 +100,10 @@ internal sealed class KeyRenewal(SetupFiles files, AgentOptions options, CliCont
     private static bool Overlap(AdmissionResponse admission, Keyring? keyring) =>
         keyring is not null && admission.Keys.Exists(key => keyring.Has(key.Span));
 
-    private AdmissionResponse Ask(InviteClient client, Keyring? keyring)
+    private AdmissionResponse Ask(InviteClient client)
     {
         ByteString name = ByteString.FromText(options.Get(Settings.NodeName));
-        AdmissionResponse admission =
-            client.Ask(files.Begin(), name, SetupAddress.Of(options), isBack: true, _data.ClusterId);
-
-        // An inviter that does not tell its address also admits the nodes of other clusters.
-        if (admission.Advertised.IsNone && !Overlap(admission, keyring))
-        {
-            throw new SerfException(
-                "that node is too old to tell whether this one is of its cluster. Use a token from an upgraded "
-                + "member, or run 'serf reset' and join with a new token");
-        }
-
-        return admission;
+        return client.Ask(files.Begin(), name, SetupAddress.Of(options), isBack: true, _data.ClusterId);
     }
 
     // The inviter has found this node's name or ID. Without IDs, two clusters may merely use the same names.

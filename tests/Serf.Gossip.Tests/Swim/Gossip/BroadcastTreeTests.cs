@@ -29,7 +29,7 @@ public sealed class BroadcastTreeTests(ITestOutputHelper output)
     [Fact]
     public void One_outdated_member_makes_all_gossip()
     {
-        Trial trial = new(12, ProgramRelease.Current, lastRelease: new ProgramRelease(1, 23, 0));
+        Trial trial = new(12, ProgramRelease.Current, lastRelease: new ProgramRelease(1, 24, 0));
 
         Assert.InRange(trial.PacketsFor(eventCount: 20, interval: 0.5), 5, 12);
     }
@@ -121,7 +121,7 @@ public sealed class BroadcastTreeTests(ITestOutputHelper output)
     /// <param name="allowance">Seconds that the tree may add to half more than the delay of gossip.</param>
     private void Compare(int count, double percentile, Func<Trial, List<SimAgent>> play, double allowance = 0.06)
     {
-        (double tree, double gossip) = (DelayWith(ProgramRelease.Current), DelayWith(new ProgramRelease(1, 23, 0)));
+        (double tree, double gossip) = (DelayWith(ProgramRelease.Current), DelayWith(new ProgramRelease(1, 24, 0)));
 
         output.WriteLine($"tree {tree:F3} s, gossip {gossip:F3} s");
         Assert.InRange(tree, 0, (1.5 * gossip) + allowance);

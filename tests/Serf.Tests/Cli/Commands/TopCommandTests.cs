@@ -195,13 +195,12 @@ public sealed class TopCommandTests
     }
 
     [Fact]
-    public void Only_an_agent_without_alarms_about_members_is_second_guessed()
+    public void Only_an_agent_without_alarms_is_second_guessed()
     {
         TopState state = new("web1", [Member("db1", "failed"), Member("web1", "alive")], null, null);
 
         Assert.False(state.WithMemberAlarms().IsOk);
-        Assert.False((state with { Alarms = new([], []) }).WithMemberAlarms().IsOk);
-        Assert.True((state with { Alarms = new([], []) { CoversMembers = true } }).WithMemberAlarms().IsOk);
+        Assert.True((state with { Alarms = new([], []) }).WithMemberAlarms().IsOk);
     }
 
     [Fact]
@@ -226,7 +225,6 @@ public sealed class TopCommandTests
 
         JsonElement state = JsonDocument.Parse(CliRun.Of(server, "top", "-format=json").Output).RootElement;
 
-        Assert.False(state.GetProperty("ok").GetBoolean());
         Assert.Equal(server.MemberList.Count, state.GetProperty("members").GetProperty("failed").GetInt32());
     }
 

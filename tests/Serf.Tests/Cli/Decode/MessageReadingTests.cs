@@ -202,8 +202,6 @@ public sealed class MessageReadingTests
     }
 
     [Theory]
-    [InlineData("d2" + "016b" + "0207020709026e31" + "3c" + "026e32", """{"message":"voteRequest","fields":{"Size":14}}""")]
-    [InlineData("d3" + "07" + "020700000000" + "05" + "026e33", """{"message":"voteAnswer","fields":{"Size":11}}""")]
     public void Retired_messages_are_named(string hex, string expected) =>
         Assert.Contains("\"serf\":" + expected, DecodeRun.Print("08" + hex), StringComparison.Ordinal);
 

@@ -116,7 +116,7 @@ internal sealed class SentCommand(string id, EventTarget target, DateTime starts
             { State: RunState.Waiting } => "not finished",
             { State: RunState.NotRun } => "not run",
             { State: RunState.Foreign } when _begun.Contains(node) => "began it, and runs another program; no result",
-            { State: RunState.Foreign } => "not supported by HashiCorp Serf or a release before 1.24",
+            { State: RunState.Foreign } => "not supported by HashiCorp Serf or a release before 2.0",
             _ => "no answer" + late,
         };
     }

@@ -13,14 +13,14 @@ using Xunit;
 namespace Serf.Cluster.Tests.Members;
 
 /// <summary>Here a member only announces an old release. <c>make upgrade-test</c> runs the real program.</summary>
-public sealed class OutdatedMembersTests
+public sealed class OldMemberGuardTests
 {
     private const byte VoterKind = 3;
     private const byte NoVoterKind = 4;
 
     private const string Obstacle =
-        "until n2 has Serf.Native 1.24 or later, or is stopped and removed with 'serf force-leave n2'. "
-        + "Upgrade through 1.24, or stop all nodes and upgrade them together";
+        "until n2 has Serf.Native 2.0 or later, or is stopped and removed with 'serf force-leave n2'. "
+        + "Upgrade through 2.0, or stop all nodes and upgrade them together";
 
     private static readonly ByteString _queue = ByteString.FromText("queue");
 
@@ -28,7 +28,7 @@ public sealed class OutdatedMembersTests
     private readonly List<string> _log = [];
     private readonly Machine _worker;
 
-    public OutdatedMembersTests()
+    public OldMemberGuardTests()
     {
         _worker = _cluster.Add();
         _worker.Handlers.Add("one:queue=work");
@@ -41,8 +41,8 @@ public sealed class OutdatedMembersTests
     [Theory]
     [InlineData(false, 12)]
     [InlineData(true, 12)]
-    [InlineData(false, 23)]
-    [InlineData(true, 23)]
+    [InlineData(false, 24)]
+    [InlineData(true, 24)]
     public void Keys_and_jobs_wait_for_the_upgrade(bool hasVoters, byte minor)
     {
         if (hasVoters)
@@ -58,7 +58,7 @@ public sealed class OutdatedMembersTests
         Assert.Equal($"no job can be cancelled {Obstacle}", Node.Jobs.Queues.Cancel(job, _cluster.World.Now));
         Assert.All(_cluster.Machines[..2], one => Assert.Equal(Obstacle, one.Agent!.Host.Serf.Jobs.Queues.PauseOf(_cluster.World.Now)));
         Assert.Empty(_worker.Runs);
-        Assert.Single(_log, line => line.Contains("1.24", StringComparison.Ordinal));
+        Assert.Single(_log, line => line.Contains(Obstacle, StringComparison.Ordinal));
 
         old.Kill();
         old.AnnouncedRelease = ProgramRelease.Current;
@@ -69,7 +69,7 @@ public sealed class OutdatedMembersTests
     }
 
     [Fact]
-    public void An_outdated_voter_keeps_its_place_until_it_is_removed()
+    public void An_old_voter_keeps_its_place_until_it_is_removed()
     {
         Machine old = _cluster.Add();
         _cluster.Machines.ForEach(static machine => machine.Lifetime = NodeLifetime.Lasting);
@@ -77,7 +77,7 @@ public sealed class OutdatedMembersTests
         Assert.Equal("Won", Call("before"));
 
         old.Kill();
-        _ = AddOld(old, minor: 23);
+        _ = AddOld(old, minor: 24);
         _cluster.Run(60);
         Assert.Equal("n0, n1, n2", $"{_worker.Set}");
 
@@ -90,34 +90,16 @@ public sealed class OutdatedMembersTests
         Assert.Equal(("Taken", "Won"), (Call("before"), Call("after")));
     }
 
-    [Fact]
-    public void A_member_without_a_store_blocks_nothing()
-    {
-        _ = AddOld(_cluster.Add(OnceMachineKind.WithoutStore));
-        _ = SendJob();
-
-        Assert.Equal("Won", Call("key"));
-        Assert.Single(_worker.Runs);
-        Assert.DoesNotContain(_log, line => line.Contains("1.24", StringComparison.Ordinal));
-    }
-
     [Theory]
-    [InlineData(false, false, false)]
-    [InlineData(false, true, true)]
-    [InlineData(true, false, true)]
-    [InlineData(true, true, false)]
-    public void A_member_that_is_down_blocks_until_it_is_removed(bool leaves, bool restarts, bool prune)
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void A_member_that_is_down_blocks_until_it_is_removed(bool leaves, bool prune)
     {
         Machine old = AddOld(_cluster.Add());
         (leaves ? () => old.Leave() : (Action)old.Kill)();
         _cluster.Run(60);
-        if (restarts)
-        {
-            _worker.Kill();
-            _worker.Start();
-            _worker.Join(_cluster.Machines[1..2]);
-            _cluster.Run(20);
-        }
 
         _ = SendJob();
         Assert.Equal($"'serf once' is paused {Obstacle}", Call("key"));
@@ -158,46 +140,6 @@ public sealed class OutdatedMembersTests
         StartAll();
 
         Assert.Equal(("Taken", "Won"), (Call("done"), Call("key")));
-    }
-
-    [Fact]
-    public void Such_a_peer_blocks_if_the_cluster_expects_it()
-    {
-        (Machine peer, Machine other) = (_cluster.Machines[1], _cluster.Add());
-        peer.Start();
-        other.Start();
-        other.Join([peer]);
-        _cluster.Run(5);
-        peer.Kill();
-        _cluster.Run(60);
-
-        InheritVotes();
-        _worker.Start();
-        _worker.Join([other]);
-        _cluster.Run(20);
-
-        Assert.Contains("until n1 has Serf.Native 1.24", Call("key"), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void Such_a_peer_blocks_and_is_listed_if_the_snapshot_has_it_as_failed()
-    {
-        Machine peer = _cluster.Machines[1];
-        InheritVotes();
-        _worker.Start();
-        KnownPeer failed = new(ByteString.FromText(peer.Name), peer.Address, HasFailed: true);
-        _worker.Agent!.Enter(node => node.BeginRejoin([failed], _cluster.World.Now));
-        _cluster.Run(70);
-        _ = SendJob();
-
-        Assert.Empty(_worker.Runs);
-        Assert.Contains("until n1 has Serf.Native 1.24", Call("key"), StringComparison.Ordinal);
-        Assert.Equal([failed.Name], Node.Absent.Listed(_cluster.World.Now));
-
-        _worker.Remove(peer, prune: false);
-        _cluster.Run(70);
-
-        Assert.Single(_worker.Runs);
     }
 
     [Theory]
@@ -258,7 +200,7 @@ public sealed class OutdatedMembersTests
         _worker.Votes.Content = file.Written.ToArray();
     }
 
-    private Machine AddOld(Machine machine, byte minor = 12)
+    private Machine AddOld(Machine machine, byte minor = 24)
     {
         machine.AnnouncedRelease = new(1, minor, 0);
         machine.Lifetime = minor == 12 ? NodeLifetime.Unspecified : NodeLifetime.Lasting;
