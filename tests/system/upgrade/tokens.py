@@ -19,6 +19,7 @@ def start_container(node: Node, inviter: Node) -> None:
         "event_store": f"{node.directory}/events",
         "leave_on_terminate": True,
         "rejoin_after_leave": True,
+        "join_no_signers": False,
         "join_token": inviter.run("invite").strip(),
     }))
     node.start()
