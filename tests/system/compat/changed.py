@@ -19,6 +19,9 @@ TYPE = re.compile(r"^(?:\w+ |    public )(?:\w+ )*(?:class|struct|record|interfa
 EXTENSION_METHOD = re.compile(r"(\w+)(?:<[\w, ]+>)?\(\s*this \w")
 LINKED_FILE = re.compile(r'<(?:Compile|None) Include="\.\./([^"]+)"')
 
+# The data directories of releases, which only the tests that name this directory open.
+STORED = "StoredDirectories"
+
 
 @dataclass
 class Changes:
@@ -38,7 +41,7 @@ def find_changes(released: Path, today: Path, project: str) -> Changes:
     affected = []
     others = []
     for path in _files_of(released, project):
-        if "Harness" in path.parts:
+        if "Harness" in path.parts or STORED in path.parts:
             continue
 
         old, new = _content(released / path), _content(_find(today, path))
@@ -83,10 +86,11 @@ def _changed_tests(old: str, new: str) -> set[str] | None:
 
 
 def _changed_examples(released: Path, today: Path) -> set[str]:
-    """Tests also run the manual's pages and the samples. Returns the changed ones, as a string in C# names them."""
+    """The changed pages of the manual, samples and data directories, as a string in C# names them."""
     names = {path: f'{path.name}"' for path in [*released.glob("*.md"), *released.glob("docs/**/*.md")]}
     for pattern in "docs/samples/*/*.cs", "tests/Serf.Library.Examples/*.cs":
         names |= {path: f'"{path.parent.name}"' for path in released.glob(pattern)}
+    names |= {path: f'{STORED}"' for path in released.glob(f"tests/**/{STORED}/*")}
     return {name for path, name in names.items() if _content(path) != _content(today / path.relative_to(released))}
 
 
