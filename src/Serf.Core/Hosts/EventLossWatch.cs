@@ -5,15 +5,13 @@ using Serf.Primitives;
 namespace Serf.Hosts;
 
 /// <summary>
-/// Reports that a node has lost user events. The host also calls <see cref="Advance"/> before it delivers an event, so
-/// that the report comes first.
+/// Reports that a node has lost user events. The router also calls <see cref="Advance"/> before it delivers an event,
+/// so that the report comes first.
 /// </summary>
-internal sealed class EventLossWatch(SerfNode node, Action<Instant> lost) : ILoopTimer
+internal sealed class EventLossWatch(SerfNode node, Action<Instant> lost)
 {
     private ulong _lostCount = node.LostEventCount;
     private ulong _timeMin = Math.Max(node.EventTimeMin, 1);
-
-    public Instant NextDeadline => Instant.Never;
 
     public void Advance(Instant now)
     {

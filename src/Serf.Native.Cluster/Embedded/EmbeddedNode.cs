@@ -24,7 +24,7 @@ namespace Serf.Native.Embedded;
 /// A node on a thread of its own. That thread waits only for its sockets, runs no user code, and does not need the
 /// thread pool. Any exception on it stops the node, and nothing else.
 /// </summary>
-internal sealed class EmbeddedNode : NodeBackend, INodeHost, IEntropy
+internal sealed class EmbeddedNode : NodeBackend, INodePlatform, IEntropy
 {
     /// <summary>Items that run before the sockets and timers have their turn.</summary>
     private const int ItemCountMax = 256;
@@ -198,7 +198,8 @@ internal sealed class EmbeddedNode : NodeBackend, INodeHost, IEntropy
         _wakeup.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         _wakeup.Connect(_wakeup.LocalEndPoint!);
         _wakeup.Blocking = false;
-        Runner = WithDirectory(() => new NodeRunner(_settings, swim, keyring, files, feed, this, _network));
+        swim = swim with { Encryption = keyring is null ? null : new(keyring, this, swim.EncryptionVersion) };
+        Runner = WithDirectory(() => new NodeRunner(_settings, swim, files, feed, this, _network));
         _network.Start(Runner.Node.Swim);
         Runner.Start(Now);
     }

@@ -34,7 +34,7 @@ internal sealed class GossipNetwork : ISwimEffects, IDisposable
 
     private static readonly TimeSpan _acceptPause = TimeSpan.FromSeconds(1);
 
-    private readonly INodeHost _host;
+    private readonly INodePlatform _host;
     private readonly HookQueue _log;
     private readonly Socket _listener;
     private readonly Socket _packets;
@@ -49,7 +49,7 @@ internal sealed class GossipNetwork : ISwimEffects, IDisposable
     private Instant _acceptFrom = Instant.LongAgo;
 
     /// <exception cref="ClusterException">The address cannot be bound.</exception>
-    public GossipNetwork(in NodeAddress bind, INodeHost host, HookQueue log)
+    public GossipNetwork(in NodeAddress bind, INodePlatform host, HookQueue log)
     {
         (_host, _log, _streams) = (host, log, new GossipStreams(host));
         (_listener, _packets) = Open(bind);

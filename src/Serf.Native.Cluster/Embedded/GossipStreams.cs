@@ -14,7 +14,7 @@ namespace Serf.Native.Embedded;
 /// The TCP connections of a node. The core limits their number, their time and their input, and this class their
 /// output. Node thread only.
 /// </summary>
-internal sealed class GossipStreams(INodeHost host) : IDisposable
+internal sealed class GossipStreams(INodePlatform host) : IDisposable
 {
     /// <summary>Output that all connections together buffer for slow peers: a few full states.</summary>
     public const int PendingSizeMax = 64 * 1024 * 1024;

@@ -7,6 +7,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Deploys;
+using Serf.Hosts;
 using Serf.Jobs;
 using Serf.Native.Front;
 using Serf.Primitives;
@@ -20,13 +21,13 @@ namespace Serf.Native.Node;
 internal sealed class HostedHandlers : ILocalHandlers
 {
     private readonly ClusterFeed _feed;
-    private readonly INodeHost _host;
+    private readonly INodePlatform _host;
 
     // Events in a burst usually share their name and sender.
     private (ByteString Bytes, string Text) _lastName = (default, "");
     private (ByteString Bytes, string Text) _lastSender = (default, "");
 
-    public HostedHandlers(SerfNode node, ClusterFeed feed, INodeHost host)
+    public HostedHandlers(SerfNode node, ClusterFeed feed, INodePlatform host)
     {
         (_feed, _host) = (feed, host);
         Results = new HandlerResultStore(node, host, this, stored: null, gate: null);
@@ -56,20 +57,17 @@ internal sealed class HostedHandlers : ILocalHandlers
         .. _feed.Interests.HandledNames.Select(static name => new EventFilter("user", ByteString.FromText(name))),
     ];
 
-    public void Deliver(UserEvent userEvent)
+    /// <inheritdoc cref="NodeHost.PassToHandlers" path="/returns"/>
+    public (int RunCount, bool WasMerging) Deliver(UserEvent userEvent)
     {
         if (!Reaches(userEvent))
         {
-            Results.Delivered(userEvent, runCount: 0);
+            return Record(userEvent, runCount: 0);
         }
-        else if (userEvent.Files is null)
-        {
-            Results.Delivered(userEvent, _feed.Deliver(EventOf(userEvent), Recorder(userEvent, attempt: 1)));
-        }
-        else
-        {
-            FailForFiles(userEvent);
-        }
+
+        return userEvent.Files is null
+            ? Record(userEvent, _feed.Deliver(EventOf(userEvent), Recorder(userEvent, attempt: 1)))
+            : FailForFiles(userEvent);
     }
 
     void ILocalHandlers.Describe(UserEvent userEvent, Action<EventHandling> found)
@@ -126,17 +124,22 @@ internal sealed class HostedHandlers : ILocalHandlers
             : [];
     }
 
+    private (int RunCount, bool WasMerging) Record(UserEvent userEvent, int runCount) =>
+        (runCount, !Results.Delivered(userEvent, runCount));
+
     // A handler must not run without the files of its event.
-    private void FailForFiles(UserEvent userEvent)
+    private (int RunCount, bool WasMerging) FailForFiles(UserEvent userEvent)
     {
         bool hasHandler = HandlersOf(userEvent).Count > 0;
-        Results.Delivered(userEvent, hasHandler ? 1 : 0);
+        (int, bool) delivery = Record(userEvent, hasHandler ? 1 : 0);
         if (hasHandler)
         {
             HandlerResult failure = new(
                 "embedded node", 1, "an embedded node cannot receive files", default, _host.WallTime, [], IsOver: true);
             Results.Ended(userEvent, failure, isRepeat: false);
         }
+
+        return delivery;
     }
 
     private Action<HandlerRun> Recorder(UserEvent userEvent, int attempt) => run => _host.Post(_ =>

@@ -7,6 +7,7 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Operations;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Signing;
+using Serf.Hosts;
 using Serf.Native.Front;
 using Serf.Once;
 using Serf.Primitives;
@@ -35,7 +36,7 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
 
     public void Hurry() => Post(now => Runner.Hurry(now));
 
-    /// <inheritdoc cref="INodeHost.Post"/>
+    /// <inheritdoc cref="IPlatform.Post"/>
     public abstract void Post(Action<Instant> work);
 
     // The node receives everything, and the feed selects.

@@ -34,7 +34,7 @@ internal sealed class NodeFiles : ISnapshotStore, ISnapshotDisk
     private readonly INodeDirectory _directory;
     private readonly StateDirectory _files;
     private readonly StateFile _keyHistoryFile;
-    private readonly INodeHost _host;
+    private readonly INodePlatform _host;
     private readonly ILog _log;
     private readonly SnapshotWriter _writer;
     private int _pendingSize;
@@ -53,7 +53,7 @@ internal sealed class NodeFiles : ISnapshotStore, ISnapshotDisk
 
     /// <exception cref="IOException">A file cannot be read.</exception>
     /// <exception cref="SerfException">The votes are of a later version, or cannot be read.</exception>
-    public NodeFiles(INodeDirectory directory, INodeHost host, ILog log)
+    public NodeFiles(INodeDirectory directory, INodePlatform host, ILog log)
     {
         (_directory, _host, _log) = (directory, host, log);
         _files = new StateDirectory(directory);

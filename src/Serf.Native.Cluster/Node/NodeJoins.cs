@@ -11,10 +11,10 @@ namespace Serf.Native.Node;
 /// <summary>
 /// Joins the configured addresses: at the start until one answers, and later when the node asks. Node thread only.
 /// </summary>
-internal sealed class NodeJoins : JoinRetry.IHost
+internal sealed class NodeJoins : IJoins, JoinRetry.IHost
 {
     private readonly SerfNode _node;
-    private readonly INodeHost _host;
+    private readonly INodePlatform _host;
     private readonly IReadOnlyList<string> _addresses;
     private readonly JoinRetry? _retry;
     private readonly StartupLookups _lookups;
@@ -30,7 +30,7 @@ internal sealed class NodeJoins : JoinRetry.IHost
     private bool _hasNoAddress;
     private bool _hasTried;
 
-    public NodeJoins(SerfNode node, INodeHost host, NodeSettings settings, ILog log)
+    public NodeJoins(SerfNode node, INodePlatform host, NodeSettings settings, ILog log)
     {
         RetryJoinOptions options = settings.Join with { IsBrief = true };
         _timeout = settings.JoinTimeout;
@@ -97,10 +97,17 @@ internal sealed class NodeJoins : JoinRetry.IHost
     public void Begin(IReadOnlyList<string> addresses, CallCompleted onCompleted, bool isConfigured = false) =>
         _host.Resolve(JoinList.Split(addresses), (targets, now) => Keys.Join(targets, isConfigured, onCompleted, now));
 
+    void IJoins.Join(IReadOnlyList<string> addresses, bool replay, CallCompleted onCompleted) =>
+        Begin(addresses, onCompleted);
+
+    void IJoins.JoinSeeds() => JoinSeeds(isQuiet: false);
+
+    void IJoins.OnRejoinFailed(NodeAddress peer, string error, Instant now) => Keys.OnRejoinFailed(peer, error, now);
+
     public void RecordUnanswered(string error) => _unanswered = error;
 
     /// <summary>Until the retry succeeds, it tries the same addresses itself.</summary>
-    public void JoinSeeds(bool isQuiet = false)
+    public void JoinSeeds(bool isQuiet)
     {
         if (_retry is { IsActive: false } && !_isResolvingSeeds)
         {

@@ -1,5 +1,4 @@
 using System;
-using System.Buffers.Binary;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Members;
@@ -8,7 +7,6 @@ using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Hosts;
 using Serf.Native.Front;
-using Serf.Once;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
@@ -19,10 +17,10 @@ using Serf.Wire.Crypto;
 namespace Serf.Native.Node;
 
 /// <summary>
-/// One node without its sockets. It passes what the core delivers to the feed. Node thread only. The host calls
+/// One node without its sockets. It passes what the core delivers to the feed. Node thread only. The platform calls
 /// <see cref="Advance"/> after each batch of work, and ends the node once it <see cref="HasStopped"/>.
 /// </summary>
-internal sealed class NodeRunner : IOnceHost, IResultHost
+internal sealed class NodeRunner : NodeHost, ISerfEffects
 {
     // A handler is canceled when its query is certainly over, so that the cancellation is never reported as a failure.
     private static readonly TimeSpan _queryMargin = TimeSpan.FromMilliseconds(100);
@@ -36,47 +34,38 @@ internal sealed class NodeRunner : IOnceHost, IResultHost
     private static readonly TimeSpan _warningInterval = TimeSpan.FromMinutes(1);
 
     private readonly ClusterFeed _feed;
-    private readonly INodeHost _host;
     private readonly NodeFiles? _files;
     private readonly HostedHandlers _handlers;
-    private readonly QueryHandlerResponder _responder;
-    private readonly EventLossWatch _losses;
     private readonly List<(SerfEventKind Kind, MemberInfo Member)> _memberChanges = [];
     private Instant _stopAt = Instant.Never;
     private Instant _nextWarningAt = Instant.LongAgo;
 
-    /// <param name="swim">With the name and the addresses.</param>
-    /// <param name="keyring">Null for no encryption.</param>
+    /// <param name="swim">With the name, the addresses and the keys.</param>
     public NodeRunner(
-        NodeSettings settings, SwimOptions swim, Keyring? keyring, NodeFiles? files, ClusterFeed feed, INodeHost host,
+        NodeSettings settings, SwimOptions swim, NodeFiles? files, ClusterFeed feed, INodePlatform platform,
         ISwimEffects network)
+        : base(
+            platform,
+            new HostSetup(
+                // Gossip would drop a query that does not fit into a packet.
+                settings.Cluster with { QuerySizeMax = Math.Min(settings.Cluster.QuerySizeMax, swim.BroadcastSizeMax) },
+                swim,
+                network)
+            {
+                Snapshot = files?.Snapshot,
+                Votes = files?.Votes,
+            })
     {
-        (_feed, _host, _files) = (feed, host, files);
-        Span<byte> seed = stackalloc byte[8];
-        host.Entropy.Fill(seed);
-        swim = swim with { Encryption = keyring is null ? null : new(keyring, host.Entropy, swim.EncryptionVersion) };
-
-        // Gossip would drop a query that does not fit into a packet.
-        Node = new SerfNode(
-            settings.Cluster with { QuerySizeMax = Math.Min(settings.Cluster.QuerySizeMax, swim.BroadcastSizeMax) },
-            swim,
-            this,
-            network,
-            BinaryPrimitives.ReadUInt64LittleEndian(seed),
-            files?.Snapshot);
-        _handlers = new HostedHandlers(Node, feed, host);
-        _responder = new QueryHandlerResponder(Node, feed.Log);
-        Joins = new NodeJoins(Node, host, settings, feed.Log);
+        (_feed, _files) = (feed, files);
+        _handlers = new HostedHandlers(Node, feed, platform);
+        Joins = new NodeJoins(Node, platform, settings, feed.Log);
         files?.KeepMembers(Node);
-        _losses = new EventLossWatch(Node, _ => feed.DeliverGap());
     }
 
     /// <summary>Leaves a voter time for its handover within a host's default shutdown timeout.</summary>
     public static TimeSpan EventHandoverTimeout => TimeSpan.FromSeconds(20);
 
-    public SerfNode Node { get; }
-
-    public NodeJoins Joins { get; }
+    public override NodeJoins Joins { get; }
 
     public ClusterInterests Interests => _feed.Interests;
 
@@ -91,36 +80,28 @@ internal sealed class NodeRunner : IOnceHost, IResultHost
     /// <summary>Why the node has stopped by itself; otherwise null.</summary>
     public ClusterException? Failure { get; private set; }
 
-    public Instant NextDeadline => Instant.Min(
-        Instant.Min(Instant.Min(Node.NextDeadline, Joins.NextDeadline), _stopAt),
+    public override Instant NextDeadline => Instant.Min(
+        Instant.Min(base.NextDeadline, _stopAt),
         Instant.Min(Instant.Min(Events.NextDeadline, Queries.NextDeadline), Claims.NextDeadline));
 
-    public IEntropy Entropy => _host.Entropy;
-
-    public long WallTime => _host.WallTime;
-
-    public IHandlerResultStore? Runs => _handlers.Results;
-
-    public VoteStore? Votes => _files?.Votes;
+    public override IHandlerResultStore? Runs => _handlers.Results;
 
     public bool HasKeyringFile => _files is not null;
 
-    public void Start(Instant now)
+    public override void Start(Instant now)
     {
         _feed.Name = Node.Name.ToString();
         AnnounceHandlers(now);
-        Node.Start(now);
-        Joins.Start(now);
+        base.Start(now);
         UpdateFeed();
     }
 
-    public void Advance(Instant now)
+    public override void Advance(Instant now)
     {
-        Joins.Advance(now);
         Events.Advance(now);
         Queries.Advance(now);
         Claims.Advance(now);
-        Node.Advance(now);
+        base.Advance(now);
         UpdateFeed();
         if (_stopAt <= now)
         {
@@ -163,7 +144,7 @@ internal sealed class NodeRunner : IOnceHost, IResultHost
     /// </summary>
     public void UpdateFeed()
     {
-        _losses.Advance(_host.Now);
+        Router.ReportLosses(Now);
         foreach ((SerfEventKind kind, MemberInfo member) in _memberChanges)
         {
             if (kind == SerfEventKind.MemberReap)
@@ -183,30 +164,25 @@ internal sealed class NodeRunner : IOnceHost, IResultHost
         }
     }
 
-    public void Deliver(SerfEvent serfEvent)
+    public override (int RunCount, bool WasMerging) PassToHandlers(SerfEvent serfEvent)
     {
         if (serfEvent is UserEvent userEvent)
         {
             UpdateFeed();
-            _handlers.Deliver(userEvent);
+            return _handlers.Deliver(userEvent);
         }
-        else if (serfEvent is QueryEvent query)
-        {
-            UpdateFeed();
-            bool isAsked = _feed.TryAsk(
-                new ClusterQuery(query.Name.ToString(), query.Payload),
-                query.Deadline - _host.Now + _queryMargin,
-                answer => _host.Post(now => Respond(query, answer, now)));
-            _responder.Begin(query, isAsked ? 1 : 0, isStreamed: false);
-        }
+
+        return (serfEvent is QueryEvent query && TryAsk(query) ? 1 : 0, WasMerging: false);
     }
 
-    public void Merging(UserEvent userEvent) => _handlers.Results.Merging(userEvent);
+    public override void HoldForHandlers(UserEvent userEvent) => _handlers.Results.Merging(userEvent);
 
-    public void MemberChanged(SerfEventKind kind, MemberInfo member)
+    public override void ReportGapToHandlers() => _feed.DeliverGap();
+
+    public override void MemberChanged(SerfEventKind kind, MemberInfo member)
     {
         _memberChanges.Add((kind, member));
-        Joins.OnMemberChanged(kind);
+        base.MemberChanged(kind, member);
     }
 
     public void SaveKeyring(Keyring keyring, Action<string?, Instant> onSaved, Instant now)
@@ -221,24 +197,26 @@ internal sealed class NodeRunner : IOnceHost, IResultHost
         onSaved(null, now);
     }
 
-    public void SeedsWanted() => Joins.JoinSeeds();
-
-    public void JoinUnanswered(string error) => Joins.RecordUnanswered(error);
-
-    public void RejoinFailed(NodeAddress peer, string error, Instant now) =>
-        Joins.Keys.OnRejoinFailed(peer, error, now);
-
-    public void NameLost() => Failure = new ClusterException(
+    public override void NameLost() => Failure = new ClusterException(
         ClusterError.NameConflict, $"The node has stopped, because another member has the name '{Node.Name}'.");
+
+    private bool TryAsk(QueryEvent query)
+    {
+        UpdateFeed();
+        return _feed.TryAsk(
+            new ClusterQuery(query.Name.ToString(), query.Payload),
+            query.Deadline - Now + _queryMargin,
+            answer => Platform.Post(now => Respond(query, answer, now)));
+    }
 
     private void Respond(QueryEvent query, QueryAnswer answer, Instant now)
     {
         if (answer.Failure is null)
         {
-            _responder.Respond(query, answer.Payload, now);
+            Router.Responder.Respond(query, answer.Payload, now);
         }
 
-        _responder.Ended(
+        Router.Responder.Ended(
             query,
             answer.Failure is null ? QuerySilence.TooLong : QuerySilence.Failed,
             ByteText.ToBytes(answer.Failure ?? ""),

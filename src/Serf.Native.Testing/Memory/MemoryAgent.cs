@@ -1,94 +1,72 @@
-using System;
-using System.Buffers.Binary;
 using System.Collections.Generic;
-using Serf.Cluster;
-using Serf.Cluster.Files;
-using Serf.Cluster.History;
 using Serf.Cluster.Members;
-using Serf.Cluster.Results;
+using Serf.Cluster.Persistence;
+using Serf.Cluster.Signing;
 using Serf.Deploys.Kept;
 using Serf.Hosts;
-using Serf.Native.Front;
 using Serf.Native.Node;
-using Serf.Once;
 using Serf.Primitives;
-using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Server;
 using Serf.Swim;
+using Serf.Wire.Messages;
 
 namespace Serf.Native.Memory;
 
 /// <summary>
-/// One run of an agent with an event store, whose only handlers are its clients. It connects the core's node, store,
-/// scheduler and RPC sessions as the program does. World thread only.
+/// One run of an agent with an event store, whose only handlers are its clients. World thread only.
 /// </summary>
-internal sealed class MemoryAgent : IMemoryProcess, IOnceHost, IResultHost, IKeptHost
+internal sealed class MemoryAgent : AgentHost, IMemoryProcess, IKeptHost
 {
     private readonly MemoryWorld _world;
-    private readonly MemoryStore _store;
-    private readonly NodeJoins _joins;
-    private readonly MemoryHandlers _handlers;
-    private readonly MemoryApi _api;
+    private readonly ClientApi _api;
     private readonly TokenGuard _guard = new();
     private readonly List<(MemorySocket Socket, RpcSession Session)> _clients = [];
-    private readonly SerfNode _node;
-    private readonly EventLossWatch _losses;
 
-    public MemoryAgent(MemoryWorld world, Machine machine, NodeSettings settings)
+    private MemoryAgent(MemoryWorld world, MemoryHost host, MemoryStore store, NodeSettings settings)
+        : base(host, SetupOf(host, settings), store, GateWithoutSigners(host))
     {
-        _world = world;
-        Host = new MemoryHost(world, machine, machine.AgentAddress, this);
-        _store = new MemoryStore(Host, settings.Name);
-        Span<byte> seed = stackalloc byte[8];
-        world.Fill(seed);
-        _node = new SerfNode(
-            settings.Cluster with { Tags = machine.Tags },
-            settings.Swim with { Name = settings.Name, AdvertiseAddress = Host.Address },
-            this,
-            Host,
-            BinaryPrimitives.ReadUInt64LittleEndian(seed),
-            store: (_store.Events, _store));
-        _joins = new NodeJoins(_node, Host, settings, Log);
-        _handlers = new MemoryHandlers(Host, _node, _store);
-        _api = new MemoryApi(Host, _node, _handlers);
-        _losses = new EventLossWatch(_node, _ => _handlers.Applications.RecordLoss());
-        Outbox = new MemoryOutbox(Host, _node);
+        (_world, Host, host.Process) = (world, host, this);
+        Joins = new NodeJoins(Node, host, settings, Log);
+        Handlers = new MemoryHandlers(this, store.Events.End);
+        Outbox = new MemoryOutbox(host, Node);
+
+        // A wait in the agent would outlast its caller, and the clock moves only while a caller waits.
+        _api = new ClientApi(this) { RefusesJobWaits = true };
     }
 
     public MemoryHost Host { get; }
 
     public MemoryOutbox Outbox { get; }
 
-    public SwimNode Swim => _node.Swim;
+    public override NodeJoins Joins { get; }
 
-    // A test cluster has no log.
-    public ILog Log { get; } = new HookQueue(new ClusterHooks());
+    public override MemoryHandlers Handlers { get; }
 
-    public Instant NextDeadline => Instant.Min(
-        Instant.Min(_node.NextDeadline, _joins.NextDeadline), Instant.Min(_handlers.NextDeadline, Outbox.NextDeadline));
+    public SwimNode Swim => Node.Swim;
+
+    public override Instant NextDeadline =>
+        Instant.Min(base.NextDeadline, Instant.Min(Handlers.NextDeadline, Outbox.NextDeadline));
 
     /// <inheritdoc cref="MemoryAgents.AreAwaited"/>
-    public bool IsAwaited => _api.IsAwaited || _handlers.IsAwaited || !Outbox.IsEmpty
-        || _clients.Exists(static client => !client.Session.WantsInput);
+    public bool IsAwaited => _api.OpenEventCount > 0 || Handlers.IsAwaited || !Outbox.IsEmpty
+        || _clients.Exists(static client => !client.Session.WantsInput || client.Session.AwaitsRecords);
 
-    IEntropy ISerfEffects.Entropy => _world;
-
-    long ISerfEffects.WallTime => Host.WallTime;
-
-    IFileHost? ISerfEffects.FileHost => field ??= new MemoryFiles(Host);
-
-    IHandlerResultStore? IResultHost.Runs => _handlers.Link.Results;
-
-    public void Start(Instant now)
+    public static MemoryAgent On(MemoryWorld world, Machine machine, NodeSettings settings)
     {
-        _node.KeepMembers(Host.Machine.Store, "members", _store.Write, now);
-        _node.Deploys.Kept.Open(Host.Machine.Store, _store.Write, this, now);
-        _handlers.SetClientRules([]);
-        _node.Start(now);
-        _joins.Start(now);
+        MemoryHost host = new(world, machine, machine.AgentAddress);
+        return new MemoryAgent(world, host, new MemoryStore(host, settings.Name), settings);
     }
 
-    public void UpdateTags(Instant now) => _node.BeginSetTags(Host.Machine.Tags, static (_, _, _) => { }, now);
+    public override void Start(Instant now)
+    {
+        (Machine machine, DiskRunner disk) = (Host.Machine, ((MemoryStore)Store!).Write);
+        Node.KeepMembers(machine.Store, "members", disk, now);
+        Open(new(machine.Store, disk, this) { Clients = (Handlers.Runs, Handlers.Applications, machine.Checkpoints) });
+        Rules.Apply(new HandlerSettings([]) { RetryCount = Handlers.Scheduler.Retries.Count });
+        base.Start(now);
+    }
+
+    public void UpdateTags(Instant now) => Node.BeginSetTags(Host.Machine.Tags, static (_, _, _) => { }, now);
 
     public void Accept(MemorySocket socket)
     {
@@ -97,23 +75,21 @@ internal sealed class MemoryAgent : IMemoryProcess, IOnceHost, IResultHost, IKep
     }
 
     /// <inheritdoc cref="MemoryAgents.HaveBusyClient"/>
-    public bool HasBusyClient() => _handlers.HasNewRun() || _clients.Exists(static client => client.Socket.IsBusy);
+    public bool HasBusyClient() => Handlers.HasNewRun() || _clients.Exists(static client => client.Socket.IsBusy);
 
     public bool Knows(MemoryAgent other) =>
-        _node.Members().Exists(member => member.Name == other._node.Name && member.Status == MemberStatus.Alive);
+        Node.Members().Exists(member => member.Name == other.Node.Name && member.Status == MemberStatus.Alive);
 
-    public void Advance(Instant now)
+    public override void Advance(Instant now)
     {
-        _joins.Advance(now);
         Outbox.Advance(now);
-        _node.Advance(now);
-        _losses.Advance(now);
+        base.Advance(now);
         foreach ((MemorySocket socket, RpcSession session) in _clients.ToArray())
         {
             Serve(socket, session, now);
         }
 
-        _handlers.Advance();
+        Handlers.Advance();
     }
 
     public void OnEnded(ClusterException? failure)
@@ -128,29 +104,23 @@ internal sealed class MemoryAgent : IMemoryProcess, IOnceHost, IResultHost, IKep
         _clients.ForEach(static client => client.Socket.Close());
     }
 
-    void ISerfEffects.Deliver(SerfEvent serfEvent)
-    {
-        _losses.Advance(Host.Now);
-        _handlers.Link.Deliver(serfEvent);
-    }
-
-    void ISerfEffects.Merging(UserEvent userEvent) => _handlers.Link.Merging(userEvent);
+    public override void NameLost() => Invariant.Holds(false, "each machine has its own name and address");
 
     // Applications see only the tags of their nodes.
     void IKeptHost.SetTags(KeptTagList tags, Instant now)
     {
     }
 
-    void ISerfEffects.JobEnded(JobCompletion completion, bool isAgain) =>
-        _handlers.Link.Results.OnJobEnded(completion.Id);
+    private static HostSetup SetupOf(MemoryHost host, NodeSettings settings) => new(
+        settings.Cluster with { Tags = host.Machine.Tags },
+        settings.Swim with { Name = settings.Name, AdvertiseAddress = host.Address },
+        host)
+    {
+        Files = new MemoryFiles(host),
+    };
 
-    void ISerfEffects.MemberChanged(SerfEventKind kind, MemberInfo member) => _joins.OnMemberChanged(kind);
-
-    void ISerfEffects.SeedsWanted() => _joins.JoinSeeds();
-
-    void ISerfEffects.JoinUnanswered(string error) => _joins.RecordUnanswered(error);
-
-    void ISerfEffects.NameLost() => Invariant.Holds(false, "each machine has its own name and address");
+    private static SignatureGate GateWithoutSigners(MemoryHost host) => new(
+        static (_, _, _) => false, new UsedSignatures(FileContent.Missing, file: null, host.WallTime), file: null);
 
     private void Serve(MemorySocket socket, RpcSession session, Instant now)
     {

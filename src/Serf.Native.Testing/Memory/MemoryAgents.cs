@@ -155,7 +155,7 @@ internal sealed class MemoryAgents(MemoryWorld world)
             options.Join.Add(peer.Host.Address.ToString());
         }
 
-        MemoryAgent agent = new(world, machine, new NodeSettings(options));
+        MemoryAgent agent = MemoryAgent.On(world, machine, new NodeSettings(options));
         _running.Add(agent);
         world.Add(agent.Host);
         agent.Host.Guard(agent.Start);

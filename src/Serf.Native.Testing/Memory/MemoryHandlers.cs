@@ -3,51 +3,35 @@ using System.Collections.Generic;
 using System.Diagnostics;
 using System.Globalization;
 using Serf.Cluster;
-using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.History;
-using Serf.Cluster.Persistence;
 using Serf.Cluster.Results;
-using Serf.Cluster.Signing;
-using Serf.Cluster.Store.Pipeline;
 using Serf.Deploys.Runs;
 using Serf.Hosts;
 using Serf.Jobs.Handlers;
 using Serf.Primitives;
-using Serf.Primitives.Diagnostics;
-using Serf.Rpc.Server;
 
 namespace Serf.Native.Memory;
 
 /// <summary>The handler thread of a <see cref="MemoryAgent"/>, which is its node thread too.</summary>
-internal sealed class MemoryHandlers
-    : IClientRunHost, IClientRules, IHandlerThread, IHandlerLinkHost, IJobObserver
+internal sealed class MemoryHandlers : IClientRunHost, IAgentHandlers
 {
     private const long NanosecondsPerMillisecond = 1_000_000;
 
     private readonly MemoryHost _host;
-    private readonly SerfNode _node;
-    private readonly MemoryStore _store;
-    private readonly ApplicationRuns _applicationRuns;
 
     // When each open run was first seen, or first seen canceled, as a timestamp of Stopwatch.
     private Dictionary<(int Run, bool IsCanceled), long> _seenAt = [];
 
-    public MemoryHandlers(MemoryHost host, SerfNode node, MemoryStore store)
+    public MemoryHandlers(MemoryAgent agent, ulong storedEnd)
     {
-        (_host, _node, _store) = (host, node, store);
-        NodeHandlers handlers = new(this, this, Limits.HandlerQueueDepthMax);
+        _host = agent.Host;
+        HandlerCallbacks callbacks = new(agent);
+        NodeHandlers handlers = new(callbacks, this, Limits.HandlerQueueDepthMax);
         (Scheduler, Deploys) = (handlers.Scheduler, handlers.Deploys);
-        Scheduler.StoredEnd = store.Events.End;
-        Scheduler.Table.Checkpoints = host.Machine.Checkpoints;
-        Runs = new ClientRuns(this, this);
-        SignatureGate gate = new(
-            static (_, _, _) => false, new UsedSignatures(FileContent.Missing, file: null, host.WallTime), file: null);
-        Link = new HandlerLink(node, this, this, store, gate, store.Events.End);
-        _applicationRuns = new ApplicationRuns(Scheduler, Runs, this);
-        Applications = new ApplicationRegistry(
-            this, _applicationRuns, host.Machine.Checkpoints, _ => SetClientRules(ClientRules), () => host.Now,
-            host.Log);
+        Scheduler.StoredEnd = storedEnd;
+        Scheduler.Table.Checkpoints = _host.Machine.Checkpoints;
+        Runs = new ClientRuns(this, callbacks);
+        Applications = new ApplicationRuns(Scheduler, Runs, callbacks);
     }
 
     public HandlerScheduler Scheduler { get; }
@@ -56,13 +40,9 @@ internal sealed class MemoryHandlers
 
     public ClientRuns Runs { get; }
 
-    public ApplicationRegistry Applications { get; }
+    public ApplicationRuns Applications { get; }
 
-    public HandlerLink Link { get; }
-
-    public List<HandlerRule> ClientRules { get; private set; } = [];
-
-    public int RetryCount => Scheduler.Retries.Count;
+    public ulong FirstNeeded => Scheduler.Table.FirstNeeded;
 
     public HandlerMatcher Matcher { get; private set; } = new([], hasStore: true);
 
@@ -77,8 +57,6 @@ internal sealed class MemoryHandlers
     public long WallTime => _host.WallTime;
 
     Instant IClientRunHost.Clock => _host.Now;
-
-    Instant IHostClock.Now => _host.Now;
 
     long IClientRunHost.SilentMilliseconds => ClientRuns.SilentMillisecondsDefault;
 
@@ -102,17 +80,14 @@ internal sealed class MemoryHandlers
         return isNew;
     }
 
-    public void SetClientRules(List<HandlerRule> rules)
+    public void Configure(IReadOnlyList<HandlerRule> handlers)
     {
-        List<HandlerRule> all = [.. rules, .. Applications.Rules];
-        (ClientRules, Matcher) = (rules, new HandlerMatcher(all, hasStore: true));
-        _node.Jobs.WorkQueue.Configure(all, Limits.HandlerCountMax, _host.Now);
-        Post(() => Scheduler.Configure(all, Scheduler.StoredEnd));
+        Matcher = new HandlerMatcher(handlers, hasStore: true);
+        Post(() => Scheduler.Configure(handlers, Scheduler.StoredEnd));
     }
 
     public void Advance()
     {
-        Applications.Advance(_host.Now);
         foreach (HandlerQueue queue in Scheduler.Table.Queues.FindAll(static queue => !queue.IsActive))
         {
             while (!queue.IsActive && MayBegin(queue) && queue.IsReady(Now, true))
@@ -129,7 +104,6 @@ internal sealed class MemoryHandlers
 
         long next = Math.Min(Runs.Watch(Now), Scheduler.ActivateDue());
         NextDeadline = next == long.MaxValue ? Instant.Never : new(Math.Max(next, Now + 1) * NanosecondsPerMillisecond);
-        NextDeadline = Instant.Min(NextDeadline, Applications.NextDeadline);
     }
 
     public void Post(Action work) => _host.Post(_ => work());
@@ -148,7 +122,7 @@ internal sealed class MemoryHandlers
         long timeout = (long)Math.Ceiling(invocation.Options.Timeout?.TotalMilliseconds ?? 0);
         if (queue.Application is { } application)
         {
-            _applicationRuns.Begin(application, queue, invocation, timeout);
+            Applications.Begin(application, queue, invocation, timeout);
         }
         else
         {
@@ -156,45 +130,22 @@ internal sealed class MemoryHandlers
         }
     }
 
-    void IHandlerObserver.ReadStored(StoredEventQueue queue, ulong position) => ((IStoreRunner)_store).ReadFrom(
-        position, (events, next, lostCount) => Link.Fill(queue, events, next, lostCount));
-
     string IHandlerHost.TimeText(long moment) =>
         DateTimeOffset.FromUnixTimeMilliseconds(WallTime + moment - Now).ToString("u", CultureInfo.InvariantCulture);
 
-    void IHandlerLinkHost.Post(Action<Instant> work, bool canWait) => _host.Post(work);
-
-    void IHandlerObserver.RunOnNode(Action<Instant> work) => _host.Post(work);
-
-    void IJobObserver.RunOnWorkQueue(Action<IWorkQueue, Instant> work) =>
-        _host.Post(now => work(_node.Jobs.WorkQueue, now));
-
-    void IHandlerObserver.ClaimFiles(FileClaim claim) => _host.Post(now => _node.Files.Claim(claim, now));
-
-    void IHandlerObserver.ReleaseFiles(FileClaim claim) => _host.Post(now => _node.Files.Release(claim, now));
-
-    void IHandlerObserver.Ended(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver) =>
-        Link.Ended(invocation, command, outcome, isOver);
-
-    void IHandlerObserver.Report(LogLevel level, string text) => _host.Log.Write(level, text);
-
     private bool MayBegin(HandlerQueue queue) =>
-        queue.Application is not { } application || _applicationRuns.Advance(queue, application, Now);
+        queue.Application is not { } application || Applications.Advance(queue, application, Now);
 
-    // The rest concerns scripts, the history and live output, none of which an agent in memory has.
+    // The rest concerns scripts, an orderly stop and live output, none of which an agent in memory has.
     IOrphanedHandler? IHandlerHost.FindOrphan(int process, ulong start, bool isWorker) => null;
 
     OutputHolder? IHandlerThread.HolderOf(EventId id) => null;
 
-    void IHandlerObserver.Respond(QueryEvent query, byte[] output)
+    void IAgentHandlers.BeginLeave(Action<JobLease> onJob, Action<EventId> onCommand)
     {
     }
 
-    void IHandlerObserver.Drained()
-    {
-    }
-
-    void IHandlerLinkHost.RunEnded(HistoryEntry run)
+    void IAgentHandlers.EndJobs()
     {
     }
 

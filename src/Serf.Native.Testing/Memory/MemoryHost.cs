@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Threading.Tasks;
 using Serf.Cluster;
 using Serf.Hosts;
+using Serf.Native.Front;
 using Serf.Native.Node;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -16,8 +17,6 @@ internal interface IMemoryProcess
 {
     SwimNode Swim { get; }
 
-    ILog Log { get; }
-
     Instant NextDeadline { get; }
 
     /// <summary>Called after each batch of work, and at the deadline.</summary>
@@ -28,8 +27,8 @@ internal interface IMemoryProcess
 }
 
 /// <summary>The thread, clock and network of one process on a machine. The world's thread is its node thread.</summary>
-internal sealed class MemoryHost(MemoryWorld world, Machine machine, NodeAddress address, IMemoryProcess process)
-    : INodeHost, ISwimEffects
+internal sealed class MemoryHost(MemoryWorld world, Machine machine, NodeAddress address)
+    : INodePlatform, ISwimEffects
 {
     private readonly Dictionary<StreamId, StreamEnd> _streams = [];
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -39,7 +38,8 @@ internal sealed class MemoryHost(MemoryWorld world, Machine machine, NodeAddress
 
     public NodeAddress Address => address;
 
-    public IMemoryProcess Process => process;
+    /// <summary>Set by the process, before any work runs.</summary>
+    public IMemoryProcess Process { get; set; } = null!;
 
     public Task Ended => _ended.Task;
 
@@ -52,7 +52,8 @@ internal sealed class MemoryHost(MemoryWorld world, Machine machine, NodeAddress
 
     public IEntropy Entropy => world;
 
-    public ILog Log => process.Log;
+    // An agent has no log.
+    public ILog Log { get; set; } = new HookQueue(new ClusterHooks());
 
     public void Post(Action<Instant> work) => world.Post(() => Guard(work));
 
@@ -64,10 +65,10 @@ internal sealed class MemoryHost(MemoryWorld world, Machine machine, NodeAddress
     /// <returns>Whether anything was due.</returns>
     public bool Advance()
     {
-        bool isDue = _hasWorked || process.NextDeadline <= Now;
+        bool isDue = _hasWorked || Process.NextDeadline <= Now;
         if (isDue)
         {
-            Guard(process.Advance);
+            Guard(Process.Advance);
             _hasWorked = false;
         }
 
@@ -130,7 +131,7 @@ internal sealed class MemoryHost(MemoryWorld world, Machine machine, NodeAddress
     {
         world.Remove(this);
         new List<StreamId>(_streams.Keys).ForEach(CloseStream);
-        process.OnEnded(failure);
+        Process.OnEnded(failure);
         _ended.TrySetResult();
     }
 
@@ -156,12 +157,12 @@ internal sealed class MemoryHost(MemoryWorld world, Machine machine, NodeAddress
         if (accepted == StreamId.None)
         {
             _streams.Remove(own.Id);
-            process.Swim.StreamFailed(own.Id, $"dial tcp {target}: connection refused", now, peer is null);
+            Process.Swim.StreamFailed(own.Id, $"dial tcp {target}: connection refused", now, peer is null);
             return;
         }
 
         own.Peer = peer!._streams[accepted] = new StreamEnd(peer, accepted) { Peer = own };
-        process.Swim.StreamConnected(own.Id, now, local);
+        Process.Swim.StreamConnected(own.Id, now, local);
     }
 
     private sealed class StreamEnd(MemoryHost host, StreamId id)

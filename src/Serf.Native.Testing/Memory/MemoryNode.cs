@@ -5,7 +5,6 @@ using Serf.Cluster.Members;
 using Serf.Native.Front;
 using Serf.Native.Node;
 using Serf.Primitives;
-using Serf.Primitives.Diagnostics;
 using Serf.Swim;
 using Serf.Wire.Messages;
 
@@ -23,14 +22,12 @@ internal sealed partial class MemoryNode : NodeBackend, IMemoryProcess
         : base(signer)
     {
         (_world, _settings) = (world, settings);
-        Host = new MemoryHost(world, machine, machine.Address, this);
+        Host = new MemoryHost(world, machine, machine.Address) { Process = this };
     }
 
     public MemoryHost Host { get; }
 
     public SwimNode Swim => Runner.Node.Swim;
-
-    public ILog Log => _feed!.Log;
 
     public Instant NextDeadline => Runner.NextDeadline;
 
@@ -38,12 +35,12 @@ internal sealed partial class MemoryNode : NodeBackend, IMemoryProcess
 
     public override async ValueTask StartAsync(ClusterFeed feed, CancellationToken cancel)
     {
-        _feed = feed;
+        (_feed, Host.Log) = (feed, feed.Log);
         TaskCompletionSource started = new(TaskCreationOptions.RunContinuationsAsynchronously);
         Post(now =>
         {
             SwimOptions swim = _settings.Swim with { Name = _settings.Name, AdvertiseAddress = Host.Address };
-            Runner = new NodeRunner(_settings, swim, null, new NodeFiles(Host.Machine, Host, Log), feed, Host, Host);
+            Runner = new NodeRunner(_settings, swim, new NodeFiles(Host.Machine, Host, feed.Log), feed, Host, Host);
             _world.Add(Host);
             Runner.Start(now);
             ShareTags();

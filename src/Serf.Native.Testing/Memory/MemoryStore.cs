@@ -1,46 +1,23 @@
 using System;
 using System.Collections.Generic;
 using System.Runtime.InteropServices;
-using Serf.Cluster;
-using Serf.Cluster.History;
-using Serf.Cluster.Results;
 using Serf.Cluster.Store;
-using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Repair;
+using Serf.Hosts;
 using Serf.Primitives;
 
 namespace Serf.Native.Memory;
 
 /// <summary>The event store of a <see cref="MemoryAgent"/>. Its disk takes no time.</summary>
-internal sealed class MemoryStore(MemoryHost host, ByteString name) : IStoreRunner, IStoredResults
+internal sealed class MemoryStore(MemoryHost host, ByteString name)
+    : HostStore(StoreLoader.Open(host.Machine.Store, new() { Node = name }, host.Log))
 {
-    public EventStore Events { get; } = StoreLoader.Open(host.Machine.Store, new() { Node = name }, host.Log);
-
-    public void Run(StoreWork work) => host.Post(now => work(Events, host.WallTime)?.Invoke(now));
+    public override void Run(StoreWork work) => host.Post(now => work(Events, host.WallTime)?.Invoke(now));
 
     /// <summary>Writes a file beside the events.</summary>
     public void Write(Func<string?> work, Action<string?, Instant> onCompleted) =>
         host.Post(now => onCompleted(work(), now));
-
-    public void FindRuns(EventId id, Action<UserEvent?, List<HandlerResult>> found) => host.Post(_ =>
-    {
-        List<HandlerResult> results = [];
-        found(Events.Find(id, results), results);
-    });
-
-    public void FindVersions(EventVersions versions, Action done) => host.Post(_ =>
-    {
-        versions.RunHere = Events.FindNewerRun(versions.Retried, versions.Add);
-        done();
-    });
-
-    public void Add(EventId id, HandlerResult result) => host.Post(_ =>
-    {
-        using ByteBuffer record = new();
-        AuxiliaryRecords.Write(id, result, record);
-        Events.AddNotes(record.Written.ToArray());
-    });
 }
 
 /// <summary>The files of an event store. No write fails, and a kill loses none.</summary>

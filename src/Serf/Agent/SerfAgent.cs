@@ -1,5 +1,4 @@
 using System;
-using System.Buffers.Binary;
 using System.Collections.Generic;
 using System.IO;
 using System.Threading;
@@ -23,7 +22,9 @@ using Serf.Cluster;
 using Serf.Cluster.Persistence;
 using Serf.Cluster.Signing;
 using Serf.Host;
+using Serf.Hosts;
 using Serf.Http;
+using Serf.Jobs.WorkQueue;
 using Serf.Linux.Portable;
 using Serf.Linux.Processes;
 using Serf.Linux.Runtime;
@@ -41,8 +42,7 @@ namespace Serf.Agent;
 
 /// <summary>
 /// Builds, starts, reloads and stops an agent: one node with its sockets, handlers and clients. On the main
-/// thread. <see cref="EventRouter"/> and <see cref="ClientApi"/> do the work of the node thread, and
-/// <see cref="HandlerCallbacks"/> that of the handler thread.
+/// thread. <see cref="ProgramHost"/> and <see cref="ProgramApi"/> do the work of the node thread.
 /// </summary>
 internal sealed class SerfAgent
 {
@@ -63,7 +63,7 @@ internal sealed class SerfAgent
     private readonly AgentNotices _notices;
     private readonly NodeMailbox _mailbox = new();
     private readonly NodeEffects _effects;
-    private readonly EventRouter _router;
+    private readonly ProgramHost _host;
     private readonly SerfNode _node;
     private readonly NodeLoop _loop;
     private readonly AgentJoins _joins;
@@ -73,8 +73,7 @@ internal sealed class SerfAgent
     private readonly AgentStore? _store;
     private readonly NodeAddress _advertise;
     private readonly int _grantedBufferSize;
-    private readonly GracefulLeave _leave;
-    private readonly ClientApi _api;
+    private readonly ProgramApi _api;
     private readonly RpcPort _rpcPort;
     private RpcServer? _rpc;
     private RpcServer? _reloadServer;
@@ -127,28 +126,32 @@ internal sealed class SerfAgent
         _grantedBufferSize = sockets.GrantedBufferSize;
         _effects = new NodeEffects(sockets, _mailbox, log, metrics) { AlwaysPolls = options.Get(Settings.UdpPolling) };
         _rpcPort = new RpcPort(options);
-        _router = new EventRouter(
-            options, log, notices, _mailbox, _store, gate, Bound.Port,
-            effects => NewNode(effects, serfOptions, keyring),
-            router => NewHandlers(router, new(router, _store, runOnDisk, notices, log, metrics), gate));
-        (_node, _loop, _joins) = (_router.Node, _router.Loop, _router.Joins);
-        _store?.Start(_loop, Handlers);
+        _loop = new NodeLoop(_mailbox);
+        HostSetup setup = new(
+            serfOptions, options.ToSwimOptions(_advertise, Bound.Port, keyring, _loop.Entropy), _effects)
+        {
+            Snapshot = _snapshot?.Log,
+            Files = _store is null ? null : new FileDirectory(options, _mailbox, () => Handlers.FirstNeeded),
+        };
+        _host = new ProgramHost(
+            options, _loop, setup, _store, gate, log, notices, Bound.Port, host => NewHandlers(host, runOnDisk));
+        (_node, _joins) = (_host.Node, _host.Joins);
+        _loop.Add(_host);
         _tags = new AgentTags(options, _node, _loop, log);
-        OpenStoredState();
+        _host.Open(_store is null ? null : StateOf(_store));
+        _store?.Start(_loop);
         _address = new AgentAddress(
             network, _effects, _node, log, keys.Exist, address => _joins.ChangeAddress(address));
-        _leave = new GracefulLeave(_node, _loop, _joins, Handlers, notices, log);
-        LiveSettings = new LiveSettings(options, _node, Handlers, gate, _leave, keyring, log);
-        _router.OpenApplications(LiveSettings);
+        LiveSettings = new LiveSettings(options, _host, keyring, log);
         LiveSettings.Apply(options, LiveSettings.Protection);
         _tags.FollowSigners(options.Signers, MonotonicClock.Now);
         ReloadRequests = new ReloadRequests(notices, work => _loop.Post(work));
         WatchInviter();
         AgentStats stats = new(options, _node, _effects, Handlers, LiveSettings, HasStore);
-        _api = new ClientApi(options, _router, _tags, _leave, LiveSettings, ReloadRequests, stats, log, metrics);
-        new AgentFaults(_router, LiveSettings, metrics).Start();
-        _router.Invites = InviteRegistry.Open(options, () => LiveSettings.Protection, keyring, _router, log);
-        _effects.Intercept = keyring is null ? null : new InviteServer(_router.Invites, _mailbox).Intercept;
+        _api = new ProgramApi(options, _host, _tags, LiveSettings, ReloadRequests, stats, log);
+        new AgentFaults(_host, LiveSettings, metrics).Start();
+        _host.Invites = InviteRegistry.Open(options, () => LiveSettings.Protection, keyring, _host, log);
+        _effects.Intercept = keyring is null ? null : new InviteServer(_host.Invites, _mailbox).Intercept;
         MemberFile.Open(options.Config, _node, files, NewDiskRunner("members"));
     }
 
@@ -166,7 +169,7 @@ internal sealed class SerfAgent
     /// <summary>The default store could not be opened.</summary>
     public bool HasLostStore => _node.Options.StoreError is not null;
 
-    public HandlerRunner Handlers => _router.Handlers;
+    public HandlerRunner Handlers => _host.Handlers;
 
     /// <summary>For the callbacks of <see cref="Reload"/>, which run on the node thread.</summary>
     public LiveSettings LiveSettings { get; }
@@ -216,9 +219,8 @@ internal sealed class SerfAgent
 
         // A node whose snapshot has peers connects to them immediately. Their answers wait for the loop.
         _effects.Start(_node.Swim);
-        _node.Start(MonotonicClock.Now);
+        _host.Start(MonotonicClock.Now);
         _loop.Add(_effects);
-        _joins.Start();
         _address.Watch(_loop, _advertise);
         _loop.Start();
     }
@@ -261,11 +263,11 @@ internal sealed class SerfAgent
             return;
         }
 
-        HttpServer server = HttpServer.Open(_options, _api, _rpc!.Guard, _router.Past, metrics, _mailbox);
+        HttpServer server = HttpServer.Open(_options, _api, _rpc!.Guard, _host.Recorder.Past, metrics, _mailbox);
         _loop.Post(_ =>
         {
             _loop.Add(server);
-            _router.Attach(server);
+            _host.Attach(server);
             server.Start();
         });
     }
@@ -298,25 +300,24 @@ internal sealed class SerfAgent
     public void StartRetryJoin() => _joins.StartRetry();
 
     /// <inheritdoc cref="AgentJoins.StartDiscovery"/>
-    public void StartDiscovery() => _joins.StartDiscovery(_advertise, _router.Entropy);
+    public void StartDiscovery() => _joins.StartDiscovery(_advertise, _host.Entropy);
 
     /// <summary>Stops the node, and tells whether it has jobs or their files that no member has taken over.</summary>
     public bool StopsWithStrandedWork()
     {
         StopNode();
-        return _leave.StrandedWork is not null;
+        return _host.Leave.StrandedWork is not null;
     }
 
     /// <summary>Begins to leave. A notice reports the end.</summary>
-    public void BeginLeave() => _loop.Post(now => _leave.Leave(now, (error, _, _) => _notices.Post(error is null
+    public void BeginLeave() => _loop.Post(now => _host.Leave.Leave(now, (error, _, _) => _notices.Post(error is null
         ? new AgentNotice(AgentNoticeKind.LeaveFinished)
         : new AgentNotice(AgentNoticeKind.LeaveFailed, error))));
 
     /// <summary>Lets jobs, commands and a short-lived node's handlers finish. A notice reports the end.</summary>
-    /// <inheritdoc cref="GracefulLeave.FinishJobs" path="/param"/>
-    public void FinishJobs(TimeSpan limit, Instant end) => _loop.Post(now => _router.Link.NoteRunningHandlers(
-        end == Instant.Never ? now + limit : end,
-        at => _leave.FinishJobs(limit, end, _ => _notices.Post(new AgentNotice(AgentNoticeKind.JobsFinished)), at)));
+    /// <inheritdoc cref="GracefulLeave.FinishWork" path="/param"/>
+    public void FinishJobs(TimeSpan limit, Instant end) => _loop.Post(now =>
+        _host.Leave.FinishWork(limit, end, _ => _notices.Post(new AgentNotice(AgentNoticeKind.JobsFinished)), now));
 
     /// <summary>Looks at the commands that delay the end of the agent. A notice names them.</summary>
     public void ReviewCommands()
@@ -327,7 +328,7 @@ internal sealed class SerfAgent
     }
 
     /// <inheritdoc cref="Cluster.Results.HandlerLink.EndCommands"/>
-    public void EndCommands() => _loop.Post(_router.Link.EndCommands);
+    public void EndCommands() => _loop.Post(_host.Link.EndCommands);
 
     /// <summary>
     /// Opens a Unix socket on which the agent's own user can reload it, and nothing else.
@@ -419,23 +420,21 @@ internal sealed class SerfAgent
         _joins.StopResolving();
 
         // The peer that asked for a key change still gets its response.
-        _router.KeyringWriter?.Finish();
+        _host.KeyringWriter?.Finish();
         AnswerEvents();
-        ClientServer?[] servers = [_router.Http, _rpc, _reloadServer];
+        ClientServer?[] servers = [_host.Http, _rpc, _reloadServer];
         _loop.Post(_ => Array.ForEach(servers, static server => server?.StopServing()));
 
         using ManualResetEventSlim done = new(false);
         _loop.Post(_ =>
         {
             _tags.WarnOfUnsaved();
-            _leave.RecordStrandedWork(MonotonicClock.Now);
-            _log.Write(LogLevel.Info, "agent: requesting serf shutdown");
-            _node.Shutdown(MonotonicClock.Now);
+            _host.Leave.Shutdown(MonotonicClock.Now);
             _effects.ClosePorts();
             done.Set();
         });
         done.Wait();
-        _router.KeyringWriter?.Finish();
+        _host.KeyringWriter?.Finish();
         _snapshot?.Close(_loop, _log);
         _diskWorkers.ForEach(static worker => worker.Finish(DiskMillisecondsMax));
         if (_store is not null && !_store.Finish())
@@ -446,7 +445,7 @@ internal sealed class SerfAgent
         // The answer to a leave cannot wait for the handlers, because one of them may be waiting for it.
         _loop.Post(now =>
         {
-            _leave.AnswerClients(now);
+            _host.Leave.AnswerClients(now);
             Array.ForEach(servers, static server => server?.Stop());
         });
         Instant flushEnd = MonotonicClock.Now + _rpcFlushTimeout;
@@ -459,7 +458,7 @@ internal sealed class SerfAgent
     public void Shutdown(ZombieReaper? reaper, Instant end)
     {
         StopNode();
-        _leave.ReportLeavingJobs();
+        ReportLeavingJobs();
         _loop.Stop();
         _joins.Dispose();
         _effects.Dispose();
@@ -474,12 +473,28 @@ internal sealed class SerfAgent
         _log.Write(LogLevel.Info, "agent: shutdown complete");
     }
 
-    // The connections and the node still work meanwhile, so the last events reach the members like all others.
+    // Tells the members how the jobs that asked for the leave have ended.
+    private void ReportLeavingJobs()
+    {
+        using ManualResetEventSlim done = new(false);
+        LastMessage? results = null;
+        _loop.Post(now =>
+        {
+            results = _node.Jobs.EndLeaving(now);
+            done.Set();
+        });
+        done.Wait();
+        if (results is not null)
+        {
+            LastMessageSender.Send(results, _log);
+        }
+    }
+
     private void AnswerEvents()
     {
         // Not disposed, because a slow disk may set it after the timeout.
         ManualResetEventSlim done = new(false);
-        _loop.Post(now => _node.CloseEvents(done.Set, now));
+        _loop.Post(now => _host.Leave.CloseEvents(done.Set, now));
         if (!done.Wait(Limits.SnapshotCloseMillisecondsMax))
         {
             _log.Write(LogLevel.Err, "agent: The disk is too slow: the last user events may run without an answer");
@@ -494,41 +509,25 @@ internal sealed class SerfAgent
         }
     }
 
-    private void OpenStoredState()
+    private AgentState StateOf(AgentStore store)
     {
-        if (_store is null)
-        {
-            return;
-        }
-
         StateDirectory directory = new(_options.Config.StorePath, ReportStateError);
-        _router.Link.OpenRecords(directory, BootId.Read(), _log);
-        _router.Link.Results.Open(new(directory, _store.Run, _log));
-        _node.Deploys.Kept.Cluster = ClusterFile.Open(_options.Config, _log);
-        _node.Deploys.Kept.Open(directory, NewDiskRunner("kept"), _tags, MonotonicClock.Now);
+        return new AgentState(directory, NewDiskRunner("kept"), _tags)
+        {
+            Cluster = ClusterFile.Open(_options.Config, _log),
+            Records = (directory, BootId.Read()),
+            Clients = (Handlers.Loop.Clients, Handlers.Loop.Applications, store.Checkpoints),
+        };
     }
 
-    private SerfNode NewNode(ISerfEffects effects, SerfOptions serfOptions, Keyring? keyring)
+    private HandlerRunner NewHandlers(ProgramHost host, Action<Action> runOnDisk)
     {
-        Span<byte> seed = stackalloc byte[8];
-        effects.Entropy.Fill(seed);
-        return new SerfNode(
-            serfOptions,
-            _options.ToSwimOptions(_advertise, Bound.Port, keyring, effects.Entropy),
-            effects,
-            _effects,
-            BinaryPrimitives.ReadUInt64LittleEndian(seed),
-            _snapshot?.Log,
-            _store is null ? null : (_store.Events, _store));
-    }
-
-    private HandlerRunner NewHandlers(EventRouter router, HandlerCallbacks callbacks, SignatureGate gate)
-    {
+        ProgramCallbacks callbacks = new(host, runOnDisk, _notices);
         HandlerRunner handlers =
-            new(callbacks) { Loop = { RpcAddress = _rpcPort.Address, Scheduler = { Gate = gate } } };
+            new(callbacks) { Loop = { RpcAddress = _rpcPort.Address, Scheduler = { Gate = host.Gate } } };
         string path = _store is null ? "" : Path.GetFullPath(_options.Config.StorePath);
         handlers.Loop.Outputs = new OutputStore(
-            _store is null ? "" : path + "/output", id => router.Loop.Post(now => router.Node.OnOutput(id, now)));
+            _store is null ? "" : path + "/output", id => _loop.Post(now => host.Node.OnOutput(id, now)));
         if (_store is not null)
         {
             handlers.UseStore(_store.Checkpoints, _store.Events.Options.IsDefault);

@@ -15,7 +15,7 @@ namespace Serf.Host;
 /// (<see cref="TryRunTurn"/>). Code "on the node thread" runs on whichever holds the node.
 /// An exception there ends the process.
 /// </summary>
-internal sealed unsafe class NodeLoop
+internal sealed unsafe class NodeLoop : IPlatform
 {
     /// <summary>
     /// Items that the node thread handles before it checks the clock, so that a flood cannot delay failure
@@ -42,20 +42,19 @@ internal sealed unsafe class NodeLoop
     // The time by which the next call of Advance is due.
     private Instant _dueAt = Instant.Never;
 
-    public NodeLoop(SerfNode node, NodeMailbox mailbox)
-        : this(new NodeTimer(node), mailbox)
-    {
-    }
-
-    /// <param name="node">The first timer, which represents the node.</param>
-    internal NodeLoop(ILoopTimer node, NodeMailbox mailbox)
+    public NodeLoop(NodeMailbox mailbox)
     {
         Mailbox = mailbox;
-        _timers.Add(node);
         _thread = new Thread(Run) { Name = "node", IsBackground = true };
     }
 
     public NodeMailbox Mailbox { get; }
+
+    public IEntropy Entropy { get; } = new SystemEntropy();
+
+    Instant IHostClock.Now => MonotonicClock.Now;
+
+    long IHostClock.WallTime => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
     /// <summary>Starts the thread. The calling thread must have started the node before.</summary>
     public void Start() => _thread.Start();
@@ -67,6 +66,10 @@ internal sealed unsafe class NodeLoop
         Invariant.Holds(!_owner.IsHeldByCurrentThread);
         Mailbox.Post(action, canWait);
     }
+
+    void IPlatform.Post(Action<Instant> work) => Post(work);
+
+    void IPlatform.PostWithoutWaking(Action<Instant> work) => Post(work, canWait: true);
 
     /// <summary>Adds a timer. Before <see cref="Start"/>, or on the node thread.</summary>
     public void Add(ILoopTimer timer) => _timers.Add(timer);
@@ -249,14 +252,5 @@ internal sealed unsafe class NodeLoop
         _isUdpReady = isKnown && udp.Descriptor >= 0 ? entries[0].Returned != 0 : null;
         _areStreamsReady = !isKnown || entries[1].Returned != 0;
         Mailbox.Queue.Awake(isSignalled: entries[2].Returned != 0);
-    }
-
-    private sealed class NodeTimer(SerfNode node) : ILoopTimer
-    {
-        public Instant NextDeadline => node.NextDeadline;
-
-        public void Advance(Instant now) => node.Advance(now);
-
-        public void RecordLag(TimeSpan lateness, Instant now) => node.Swim.RecordLag(lateness, now);
     }
 }

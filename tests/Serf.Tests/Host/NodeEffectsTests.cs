@@ -227,7 +227,8 @@ public sealed class NodeEffectsTests
         // Before the timer is created, because its deadline counts from then.
         long start = Stopwatch.GetTimestamp();
         OneShot timer = new(done);
-        NodeLoop loop = new(timer, new NodeMailbox());
+        NodeLoop loop = new(new NodeMailbox());
+        loop.Add(timer);
         loop.Start();
 
         Assert.True(done.WaitOne(TestNode.Patience));

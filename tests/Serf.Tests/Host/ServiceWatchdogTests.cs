@@ -42,7 +42,8 @@ public sealed class ServiceWatchdogTests
         using ManualResetEventSlim hangs = new(false);
         using ManualResetEventSlim release = new(false);
         NodeMailbox inbox = new();
-        NodeLoop loop = new(new ServiceWatchdog(() => pinged.Set(), TimeSpan.FromMilliseconds(40)), inbox);
+        NodeLoop loop = new(inbox);
+        loop.Add(new ServiceWatchdog(() => pinged.Set(), TimeSpan.FromMilliseconds(40)));
         loop.Start();
         Assert.True(pinged.WaitOne(_patience));
 

@@ -24,7 +24,8 @@ internal sealed class TestNode : IDisposable, ILoopTimer, ILog
         Address = sockets.Address;
         NodeMailbox inbox = new();
         Effects = new NodeEffects(sockets, inbox, this) { AlwaysPolls = alwaysPolls };
-        Loop = new NodeLoop(this, inbox);
+        Loop = new NodeLoop(inbox);
+        Loop.Add(this);
         Loop.Add(Effects);
         Peer = peer;
         peer.Node = this;

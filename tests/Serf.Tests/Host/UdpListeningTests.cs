@@ -87,7 +87,8 @@ public sealed class UdpListeningTests : IDisposable
     public void Another_thread_runs_the_node_only_between_its_start_and_its_stop_and_after_its_own_items()
     {
         using DueTimer timer = new();
-        NodeLoop loop = new(timer, new NodeMailbox());
+        NodeLoop loop = new(new NodeMailbox());
+        loop.Add(timer);
         List<int> order = [];
         Assert.False(loop.TryRunTurn(_ => order.Add(0)));
 

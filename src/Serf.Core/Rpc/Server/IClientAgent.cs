@@ -9,6 +9,7 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
 using Serf.Coordinates;
+using Serf.Deploys;
 using Serf.Deploys.Kept;
 using Serf.Jobs.Handlers;
 using Serf.Jobs.WorkQueue;
@@ -269,7 +270,11 @@ internal interface IClientAgent
     /// Calls <see cref="RpcSession.DeliverLog"/> with the stored lines, oldest first, and from then on with
     /// every new one, of all levels: the session filters.
     /// </summary>
-    void AttachLog(RpcSession session);
+    void AttachLog(RpcSession session)
+    {
+    }
 
-    void DetachLog(RpcSession session);
+    void DetachLog(RpcSession session)
+    {
+    }
 }

@@ -21,7 +21,7 @@ internal interface IClientRules
 
 /// <summary>Makes each client that runs jobs a persistent <c>one:</c> handler. On the node thread.</summary>
 internal sealed class JobClients(
-    IClientAgent agent, SerfNode node, IClientRules settings, IHandlerThread handlers, ClientRuns runs) : IJobClients
+    IHostClock clock, SerfNode node, IClientRules settings, IHandlerThread handlers, ClientRuns runs) : IJobClients
 {
     // The handler thread looks at each slot in each turn.
     private const int SlotCountMax = 1024;
@@ -78,7 +78,7 @@ internal sealed class JobClients(
     {
         _silent.RemoveAll(rule => rule.Client == client);
         _silent.AddRange(_connected.FindAll(rule => isSilent && rule.Client == client));
-        node.Jobs.WorkQueue.SetSilent(_silent.ConvertAll(static rule => rule.Filter.Name), agent.Clock);
+        node.Jobs.WorkQueue.SetSilent(_silent.ConvertAll(static rule => rule.Filter.Name), clock.Now);
         handlers.Do(_ => client.IsSilent = isSilent);
     }
 

@@ -96,6 +96,9 @@ internal sealed partial class RpcSession : IClientSession
     public bool WantsInput =>
         !_isClosed && !_isLeft && !_isRunning && !_awaitsEvents && NextDeadline == Instant.Never && _output.HasRoom;
 
+    /// <summary>The client waits for results or for the history.</summary>
+    public bool AwaitsRecords => _recordStreams.Count > 0;
+
     public bool AwaitsLeave => _isLeft && _isRunning;
 
     /// <summary>The client may only reload the agent, and needs no token for that.</summary>

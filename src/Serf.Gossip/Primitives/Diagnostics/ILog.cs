@@ -1,3 +1,5 @@
+using System;
+
 namespace Serf.Primitives.Diagnostics;
 
 /// <summary>
@@ -8,9 +10,12 @@ internal interface ILog
 {
     void Write(LogLevel level, string text);
 
+    /// <summary>Writes a line whose text the log may build later, on any thread, or never.</summary>
+    void Write(LogLevel level, Func<string> text) => Write(level, text());
+
     /// <summary>
-    /// Writes a multi-line message, such as a list of errors. <see cref="Write"/> would join it into one
-    /// line.
+    /// Writes a multi-line message, such as a list of errors. <see cref="Write(LogLevel, string)"/> would join it
+    /// into one line.
     /// </summary>
     void WriteLines(LogLevel level, string text) => Write(level, text);
 }

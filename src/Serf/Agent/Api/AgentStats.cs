@@ -24,7 +24,6 @@ internal sealed class AgentStats(
     bool hasStore)
 {
     private ulong _droppedRecordCount;
-    private ulong _rejectedEventCount;
 
     /// <summary>All keys that the section <c>loss</c> can have. It shows only those with a loss.</summary>
     public static string[] LossKinds { get; } =
@@ -40,10 +39,8 @@ internal sealed class AgentStats(
     /// <summary>Counts a record that a slow client did not get.</summary>
     public void CountDroppedRecord() => _droppedRecordCount++;
 
-    /// <summary>Counts an event that was rejected because of overload.</summary>
-    public void CountRejectedEvent() => _rejectedEventCount++;
-
-    public IReadOnlyList<Section> Sections() =>
+    /// <param name="rejectedEventCount">The events that were rejected because of overload.</param>
+    public IReadOnlyList<Section> Sections(ulong rejectedEventCount) =>
     [
         new("agent", AgentOptions.ToTags(options.Label.IsEmpty
             ? [new("name", node.Name.ToString())]
@@ -52,7 +49,7 @@ internal sealed class AgentStats(
         .. UnlessEmpty(RpcNames.DiskErrors, node.Health.DiskErrors()),
         new("event_handlers", HandlerStats()),
         .. ShowsStore ? [new("event_store", StoreStats())] : (Section[])[],
-        .. LossStats(),
+        .. LossStats(rejectedEventCount),
         .. node.SignedNamesOfMembers(MonotonicClock.Now) is { Count: > 0 } signed
             ? [new(RpcNames.MemberSigners, AgentOptions.ToTags([new("names", string.Join(' ', signed))]))]
             : (Section[])[],
@@ -109,13 +106,13 @@ internal sealed class AgentStats(
 
     // The original does not have this section. It appears only after a loss, so the usual output stays the
     // same.
-    private Section[] LossStats()
+    private Section[] LossStats(ulong rejectedEventCount)
     {
         List<KeyValuePair<string, string>> losses = [.. node.Losses()];
         foreach ((string kind, ulong count) in (ReadOnlySpan<(string, ulong)>)
         [
             ("handler_events", (ulong)handlers.DroppedCount), ("packets", effects.DroppedPacketCount),
-            ("refused_requests", _rejectedEventCount), ("rpc_records", _droppedRecordCount),
+            ("refused_requests", rejectedEventCount), ("rpc_records", _droppedRecordCount),
         ])
         {
             if (count > 0)

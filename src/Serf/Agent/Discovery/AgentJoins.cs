@@ -29,7 +29,7 @@ internal sealed class AgentJoins(
     AgentLog log,
     AgentNotices notices,
     ushort port)
-    : ILoopTimer, JoinRetry.IHost, MdnsJoiner.IHost, IDisposable
+    : IJoins, JoinRetry.IHost, MdnsJoiner.IHost, IDisposable
 {
     private readonly AgentOptions _options = options;
     private readonly Resolver _resolver = new(text => log.Write(LogLevel.Debug, text));
@@ -101,9 +101,6 @@ internal sealed class AgentJoins(
 
     private string? RejoinNotReadyReason => node.IsRejoining ? "rejoining the previously known members" : null;
 
-    /// <summary>Main thread, before the loop starts.</summary>
-    public void Start() => loop.Add(this);
-
     /// <summary>
     /// Main thread, once: begins the retry join and the repeated lookups. A notice reports when the retry join has
     /// reached its limit.
@@ -174,8 +171,11 @@ internal sealed class AgentJoins(
         }
     }
 
+    public void Join(IReadOnlyList<string> addresses, bool replay, CallCompleted onCompleted) =>
+        Begin(addresses, replay, onCompleted, isRequested: true);
+
     /// <summary>A member has changed. It may be gone again before anyone asks whether the node is ready.</summary>
-    public void CountMembers() => _hasMetMinimum |= MinMembers > 1 && node.Swim.AliveCount >= MinMembers;
+    public void OnMemberChanged(SerfEventKind kind) => CountMembers();
 
     /// <summary>An address did not answer; <see cref="ISerfEffects.JoinUnanswered"/>.</summary>
     public void RecordUnanswered(string error) => _unanswered = error;
@@ -193,7 +193,7 @@ internal sealed class AgentJoins(
 
     /// <summary>
     /// The node is alone, and wants the configured addresses to be tried. It cannot accept them during the
-    /// call, so <see cref="Advance"/> passes them in the same loop iteration.
+    /// call, so <see cref="Advance"/> passes them before the thread sleeps.
     /// </summary>
     public void JoinSeeds()
     {
@@ -286,6 +286,8 @@ internal sealed class AgentJoins(
 
     void MdnsJoiner.IHost.BeginJoin(IReadOnlyList<string> addresses, CallCompleted onCompleted) =>
         Begin(addresses, _current.Get(Settings.ReplayOnJoin), onCompleted);
+
+    private void CountMembers() => _hasMetMinimum |= MinMembers > 1 && node.Swim.AliveCount >= MinMembers;
 
     private void SetSeeds(IReadOnlyList<JoinTarget> targets, Instant now)
     {

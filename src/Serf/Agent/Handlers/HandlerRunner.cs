@@ -7,6 +7,7 @@ using Serf.Cluster.Results;
 using Serf.Cluster.Store;
 using Serf.Deploys.Agent;
 using Serf.Deploys.Runs;
+using Serf.Hosts;
 using Serf.Jobs.Agent;
 using Serf.Jobs.Handlers;
 using Serf.Primitives;
@@ -19,7 +20,7 @@ namespace Serf.Agent.Handlers;
 /// Runs event handlers. One thread owns them all (<see cref="HandlerLoop"/>); this class forwards requests
 /// from other threads to it. No method waits for that thread, except for <see cref="Dispose"/>.
 /// </summary>
-internal sealed class HandlerRunner : IHandlerThread, IDisposable
+internal sealed class HandlerRunner : IAgentHandlers, IDisposable
 {
     private const int StackSize = 256 * 1024;
 
@@ -143,7 +144,7 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
         Start();
     }
 
-    /// <summary>The event store has synced new records, so the checkpoints of handlers follow. Any thread.</summary>
+    /// <inheritdoc/>
     public void OnStoreSynced() => _inbox.Post(() => Loop.Scheduler.Checkpoints.OnStoreSynced());
 
     /// <summary>
@@ -163,6 +164,16 @@ internal sealed class HandlerRunner : IHandlerThread, IDisposable
     /// same signal are treated as stopped with the agent. Any thread.
     /// </summary>
     public void LeaveStored() => _inbox.Post(() => Loop.Scheduler.LeavesStored = true);
+
+    /// <inheritdoc/>
+    public void BeginLeave(Action<JobLease> onJob, Action<EventId> onCommand)
+    {
+        Jobs.FindLeaving(onJob);
+        Commands.Close(onCommand);
+    }
+
+    /// <inheritdoc/>
+    public void EndJobs() => Jobs.End();
 
     /// <summary>
     /// Starts no more handlers. The output of running ones is read until <see cref="Dispose"/>. Any thread.

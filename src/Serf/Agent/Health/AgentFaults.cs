@@ -15,7 +15,7 @@ namespace Serf.Agent.Health;
 /// Finds what is wrong with this agent, for its summary (<c>docs/protocol/alarms.md#faults-of-one-node</c>). On the
 /// node thread.
 /// </summary>
-internal sealed class AgentFaults(EventRouter router, LiveSettings settings, AgentMetrics metrics) : ILoopTimer
+internal sealed class AgentFaults(ProgramHost host, LiveSettings settings, AgentMetrics metrics) : ILoopTimer
 {
     private const long RunMillisecondsMax = 10 * 60_000;
 
@@ -26,15 +26,15 @@ internal sealed class AgentFaults(EventRouter router, LiveSettings settings, Age
     /// <summary>Main thread, before the loop starts.</summary>
     public void Start()
     {
-        router.Loop.Add(this);
-        router.Link.Results.FindFaults = Find;
+        host.Loop.Add(this);
+        host.Link.Results.FindFaults = Find;
     }
 
     public void Advance(Instant now)
     {
-        ulong lostCount = router.Node.LostEventCount + router.Node.Jobs.WorkQueue.LostCount
-            + (ulong)router.Handlers.DroppedCount;
-        _trends.RecordLostEvents(lostCount, router.Node.RecoveredEventCount, now);
+        ulong lostCount =
+            host.Node.LostEventCount + host.Node.Jobs.WorkQueue.LostCount + (ulong)host.Handlers.DroppedCount;
+        _trends.RecordLostEvents(lostCount, host.Node.RecoveredEventCount, now);
         if (now >= NextDeadline)
         {
             NextDeadline = now + LossTrends.PingWindow;
@@ -55,7 +55,7 @@ internal sealed class AgentFaults(EventRouter router, LiveSettings settings, Age
         }
 
         _trends.AddTo(faults, now);
-        foreach (HandlerState handler in router.Handlers.List())
+        foreach (HandlerState handler in host.Handlers.List())
         {
             if (handler is { IsRunning: true, HasTimeout: false }
                 && Environment.TickCount64 - handler.BegunAt > RunMillisecondsMax)
@@ -64,7 +64,7 @@ internal sealed class AgentFaults(EventRouter router, LiveSettings settings, Age
             }
         }
 
-        router.HandlerFailures.AddTo(faults, now);
+        host.HandlerFailures.AddTo(faults, now);
         return faults;
     }
 }

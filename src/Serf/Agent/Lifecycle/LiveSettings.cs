@@ -1,17 +1,14 @@
 using System;
 using System.Collections.Generic;
 using Serf.Agent.Configuration;
-using Serf.Agent.Handlers;
 using Serf.Agent.Signing;
-using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Signing;
 using Serf.Formats.Json;
-using Serf.Host;
+using Serf.Hosts;
 using Serf.Jobs.Agent;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
-using Serf.Rpc.Server;
 using Serf.Wire.Crypto;
 using Serf.Wire.Messages;
 
@@ -22,24 +19,12 @@ namespace Serf.Agent.Lifecycle;
 /// starts.
 /// </summary>
 /// <param name="keyring">The node's keys; null for none.</param>
-internal sealed class LiveSettings(
-    AgentOptions started, SerfNode node, HandlerRunner handlers, SignatureGate gate, GracefulLeave leave,
-    Keyring? keyring, ILog log) : IClientRules
+internal sealed class LiveSettings(AgentOptions started, ProgramHost host, Keyring? keyring, ILog log)
 {
-    // For each stream that has any: the events that handlers in its client receive.
-    private readonly List<List<EventFilter>> _streamFilters = [];
     private AgentOptions _options = started;
 
     /// <summary>The configured handlers.</summary>
     public IReadOnlyList<HandlerRule> HandlerRules => _options.EventHandlers;
-
-    /// <summary>The clients that take jobs. A reload keeps them.</summary>
-    public List<HandlerRule> ClientRules { get; private set; } = [];
-
-    public int RetryCount => _options.HandlerRetries.Count;
-
-    /// <summary>The event handlers of applications. They take effect with the next change.</summary>
-    public List<HandlerRule> ApplicationRules { get; set; } = [];
 
     public Protection Protection { get; private set; } = new(started);
 
@@ -50,39 +35,18 @@ internal sealed class LiveSettings(
     public void Apply(AgentOptions options, Protection protection)
     {
         _options = options;
-        gate.Signers = options.Signers;
-        node.AnnounceSigners(MonotonicClock.Now);
-        handlers.SetRetries(options.HandlerRetries);
-        handlers.SetLimits(options.Get(Settings.HandlerTimeout), options.Get(Settings.HandlerConcurrency));
-        SetClientRules(ClientRules);
-        Protection = protection;
-    }
-
-    public void SetClientRules(List<HandlerRule> rules)
-    {
-        ClientRules = rules;
-        List<HandlerRule> all = [.. HandlerRules, .. rules, .. ApplicationRules];
-        Announce();
-        leave.Configure(_options, all);
-        handlers.Configure(all);
-    }
-
-    public void SetApplicationRules(List<HandlerRule> rules)
-    {
-        ApplicationRules = rules;
-        SetClientRules(ClientRules);
-    }
-
-    /// <inheritdoc cref="IClientAgent.SetHandlers"/>
-    public void SetStreamFilters(List<EventFilter> filters, bool isOpen)
-    {
-        _streamFilters.Remove(filters);
-        if (isOpen)
+        host.Handlers.SetRetries(options.HandlerRetries);
+        host.Handlers.SetLimits(options.Get(Settings.HandlerTimeout), options.Get(Settings.HandlerConcurrency));
+        host.Rules.Apply(new HandlerSettings(options.EventHandlers)
         {
-            _streamFilters.Add(filters);
-        }
-
-        Announce();
+            Signers = options.Signers,
+            Timeout = options.Get(Settings.HandlerTimeout),
+            Concurrency = options.Get(Settings.HandlerConcurrency),
+            RetryCount = options.HandlerRetries.Count,
+            LeaveTimeout = options.Config.Has(Settings.LeaveTimeout) ? options.Get(Settings.LeaveTimeout) : default,
+            SharedQueues = SharedQueues.NamesIn(options.Config),
+        });
+        Protection = protection;
     }
 
     /// <summary>Whether the node has exactly these keys, and the same primary one.</summary>
@@ -117,14 +81,5 @@ internal sealed class LiveSettings(
             new("time", Timestamps.Text(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())),
             new("warnings", $"{reply.Warnings.Count}"),
         ]);
-    }
-
-    private void Announce()
-    {
-        List<HandlerRule> all = [.. HandlerRules, .. ClientRules, .. ApplicationRules];
-        _streamFilters.ForEach(filters => filters.ForEach(filter => all.Add(new(filter, ""))));
-        node.Jobs.WorkQueue.SetTimeouts(all, _options.Get(Settings.HandlerTimeout), MonotonicClock.Now);
-        node.Jobs.WorkQueue.Configure(all, _options.Get(Settings.HandlerConcurrency), MonotonicClock.Now);
-        node.Jobs.WorkQueue.SetShared(SharedQueues.NamesIn(_options.Config), MonotonicClock.Now);
     }
 }

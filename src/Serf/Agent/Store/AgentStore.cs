@@ -124,11 +124,8 @@ internal sealed class AgentStore : HostStore
         }
     }
 
-    /// <param name="handlers">Their checkpoints are written after the events that they are about.</param>
-    public void Start(NodeLoop loop, HandlerRunner handlers)
+    public void Start(NodeLoop loop)
     {
-        Events.Synced = handlers.OnStoreSynced;
-        Events.FirstNeeded = () => handlers.FirstNeeded;
         _loop = loop;
         _thread.Start();
     }

@@ -21,6 +21,7 @@ namespace Serf.Http.Endpoints;
 /// <param name="node">The name of this node.</param>
 /// <param name="members">Returns the current members.</param>
 internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOnlyList<MemberInfo>> members)
+    : IEventFeeds
 {
     /// <summary>
     /// HTTP connections that follow events, read the history or wait for members. The remaining connections

@@ -7,6 +7,7 @@ using Serf.Agent.Signing;
 using Serf.Agent.State;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
+using Serf.Cluster.Signing;
 using Serf.Host;
 using Serf.Hosts;
 using Serf.Primitives;
@@ -23,7 +24,7 @@ namespace Serf.Setup.Agent;
 /// <param name="keyring">Null without encryption.</param>
 /// <param name="signers">Returns the signers in effect.</param>
 internal sealed class InviteRegistry(
-    InviteFile? file, Keyring? keyring, AgentOptions options, Func<Protection> signers, EventRouter router)
+    InviteFile? file, Keyring? keyring, AgentOptions options, Func<Protection> signers, ProgramHost program)
 {
     private const int InviteCountMax = 256;
     private const int AddressCountMax = 5;
@@ -51,21 +52,21 @@ internal sealed class InviteRegistry(
         keyring is null ? "this cluster is not encrypted. Create one with 'serf init', or use 'serf join ADDRESS'"
         : options.AllowsPlaintext ? "this cluster is only partly encrypted"
         : file is null ? "the agent needs a keyring_file or an event_store to keep invites"
-        : !router.Joins.MayJoin ? "the agent is leaving the cluster"
+        : !program.Joins.MayJoin ? "the agent is leaving the cluster"
         : null;
 
     /// <summary>Reads the invites of an agent. Main thread, before the node starts.</summary>
     public static InviteRegistry Open(
-        AgentOptions options, Func<Protection> signers, Keyring? keyring, EventRouter router, ILog log)
+        AgentOptions options, Func<Protection> signers, Keyring? keyring, ProgramHost program, ILog log)
     {
         string path = options.Config.Has(Settings.KeyringFile) ? options.Get(Settings.KeyringFile) + InviteFile.Suffix
             : options.Config.ConfiguredStore is { Length: > 0 } store ? store + "/invites"
             : "";
         InviteFile? file = keyring is null || path.Length == 0
             ? null
-            : new(path, options.Get(Settings.NodeName), work => router.Loop.Post(work));
+            : new(path, options.Get(Settings.NodeName), work => program.Loop.Post(work));
         file?.Load(log);
-        return new InviteRegistry(file, keyring, options, signers, router)
+        return new InviteRegistry(file, keyring, options, signers, program)
         {
             ClusterId = ClusterFile.Open(options.Config, log),
         };
@@ -120,7 +121,7 @@ internal sealed class InviteRegistry(
 
         if (use is null)
         {
-            invite.Admitted.Add(new InviteUse(request, router.WallTime));
+            invite.Admitted.Add(new InviteUse(request, program.WallTime));
             Audit("admit", request.Name.ToString(), $"at {request.Address}, with invite {invite.Id}");
         }
 
@@ -152,7 +153,7 @@ internal sealed class InviteRegistry(
     // The inviter key of an invite opens its recorded responses, whose keys may have been rotated since.
     private void DropOld()
     {
-        long now = router.WallTime;
+        long now = program.WallTime;
         if (_invites.RemoveAll(invite => now - invite.ExpiresAt > KeptMilliseconds) > 0)
         {
             file!.Save(static (_, _) => { });
@@ -165,19 +166,19 @@ internal sealed class InviteRegistry(
             ? "an invite expires after a second at the earliest, and after a year at the latest"
         : request.Address is { Length: > 0 } address && AddressOf(address) is null
             ? $"invalid address {GoText.Quote(address)}; expected HOST or HOST:PORT"
-        : _invites.Count(one => one.Describe(router.WallTime).State == "open") >= InviteCountMax
+        : _invites.Count(one => one.Describe(program.WallTime).State == "open") >= InviteCountMax
             ? $"{InviteCountMax} invites are open. Cancel some, or make one with many -uses"
         : null;
 
     private string? AddressOf(string text) =>
-        JoinAddress.Split(text, router.Node.Swim.Address.Port, out string host, out ushort port) is not null ? null
+        JoinAddress.Split(text, program.Node.Swim.Address.Port, out string host, out ushort port) is not null ? null
         : JoinAddress.TryParseLiteral(host, port, out NodeAddress address) ? address.ToString()
         : JoinAddress.IsName(host) ? $"{host}:{port}"
         : null;
 
     private void Create(InviteRequest request, Action<string?, InviteReply> onCompleted)
     {
-        long now = router.WallTime;
+        long now = program.WallTime;
         byte[] seed = BoxKey.NewSeed();
         Invite invite = new(
             new BoxKey(seed).Public, BoxKey.NewSeed(), now + (long)request.Expires.TotalMilliseconds, request.Uses)
@@ -186,7 +187,7 @@ internal sealed class InviteRegistry(
         };
         string address = request.Address is { Length: > 0 } given
             ? AddressOf(given)!
-            : router.Node.Swim.Address.Canonical().ToString();
+            : program.Node.Swim.Address.Canonical().ToString();
         if (_invites.Count >= 2 * InviteCountMax)
         {
             _invites.RemoveAt(_invites.FindIndex(one => one.Describe(now).State != "open"));
@@ -222,12 +223,12 @@ internal sealed class InviteRegistry(
         file!.Save((error, _) => onCompleted(error is null ? null : $"a restart would undo the cancellation: {error}"));
     }
 
-    private InviteReply Reply(string token) => new(token, _invites.ConvertAll(one => one.Describe(router.WallTime)));
+    private InviteReply Reply(string token) => new(token, _invites.ConvertAll(one => one.Describe(program.WallTime)));
 
     /// <param name="earlier">The admission that the request repeats; null for none.</param>
     private string? RefusalOf(Invite invite, InviteUse? earlier)
     {
-        long now = router.WallTime;
+        long now = program.WallTime;
         InviteUse? last = earlier is null ? invite.Admitted.Count >= invite.Uses ? invite.Admitted[^1] : null
             : earlier.HasJoined || now - earlier.At > RepeatMilliseconds ? earlier
             : null;
@@ -241,8 +242,8 @@ internal sealed class InviteRegistry(
 
     private string? RefusalOfName(AdmissionRequest request, bool isRepeated)
     {
-        long now = router.WallTime;
-        MemberInfo? owner = router.Node.MembersOfCluster(MonotonicClock.Now).Find(one => one.Name == request.Name);
+        long now = program.WallTime;
+        MemberInfo? owner = program.Node.MembersOfCluster(MonotonicClock.Now).Find(one => one.Name == request.Name);
         const string Move = "To move this node there, run 'serf reset' and repeat this command. The token stays valid";
         bool haveIds = !request.ClusterId.IsEmpty && !ClusterId.IsEmpty;
         if (haveIds && request.ClusterId != ClusterId)
@@ -261,7 +262,7 @@ internal sealed class InviteRegistry(
         bool isHeld = _invites.Exists(invite => invite.Admitted.Exists(use => use.Request.Name == request.Name
             && !use.HasJoined && now - use.At < NameMilliseconds && use.Request.Address != request.Address
             && !use.Request.Key.AsSpan().SequenceEqual(request.Key)));
-        return NodeName.Error(request.Name.Span, router.Node.Options.ValidateNodeNames) is { } error
+        return NodeName.Error(request.Name.Span, program.Node.Options.ValidateNodeNames) is { } error
             ? error + "; use -node"
             : isTaken ? $"{request.Name} already exists; use -node to choose another name. The token stays valid"
             : isHeld ? "a node of this name was admitted at another address, and has not joined yet. Repeat this "
@@ -290,8 +291,8 @@ internal sealed class InviteRegistry(
             keys.Add(ByteString.Copy(keyring.KeyAt(index)));
         }
 
-        List<MemberInfo> others = router.Node.Members()
-            .FindAll(member => member.Status == MemberStatus.Alive && member.Name != router.Node.Name);
+        List<MemberInfo> others = program.Node.Members()
+            .FindAll(member => member.Status == MemberStatus.Alive && member.Name != program.Node.Name);
         List<string> people = signers().Commands;
         return new AdmissionResponse("")
         {
@@ -303,8 +304,8 @@ internal sealed class InviteRegistry(
             SignerCount = people.Count,
             Signers = people.Count <= AdmissionResponse.SignerCountMax ? people : [],
             IsEphemeral = invite.IsEphemeral,
-            Advertised = router.Node.Swim.Address,
-            KnowsName = router.Node.MembersOfCluster(MonotonicClock.Now).Exists(member => member.Name == name),
+            Advertised = program.Node.Swim.Address,
+            KnowsName = program.Node.MembersOfCluster(MonotonicClock.Now).Exists(member => member.Name == name),
             ClusterId = ClusterId,
             Removed = signers().Removed,
             Names = InheritedNames.Of(signers().Names),
@@ -313,5 +314,5 @@ internal sealed class InviteRegistry(
     }
 
     private void Audit(string kind, string name, string detail) =>
-        router.Audit(new HistoryEntry(router.WallTime, kind, name, Detail: detail));
+        program.Audit(new HistoryEntry(program.WallTime, kind, name, Detail: detail));
 }

@@ -7,6 +7,7 @@ using Serf.Agent.Lifecycle;
 using Serf.Agent.Logging;
 using Serf.Cluster;
 using Serf.Host;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Xunit;
@@ -25,7 +26,8 @@ public sealed class AgentJoinsTests : IDisposable
     public AgentJoinsTests()
     {
         SerfNode node = _node.Node;
-        _loop = new NodeLoop(node, new NodeMailbox());
+        _loop = new NodeLoop(new NodeMailbox());
+        _loop.Add(new NodeTimer(node));
         AgentLog log = new(Stream.Null, LogLevel.Err);
         _joins = new AgentJoins(Options("-retry-join=127.0.0.8"), node, _loop, log, new AgentNotices(), 7946);
         node.Start(MonotonicClock.Now);
@@ -105,5 +107,12 @@ public sealed class AgentJoinsTests : IDisposable
             done.Set();
         });
         Assert.True(done.Wait(_patience));
+    }
+
+    private sealed class NodeTimer(SerfNode node) : ILoopTimer
+    {
+        public Instant NextDeadline => node.NextDeadline;
+
+        public void Advance(Instant now) => node.Advance(now);
     }
 }

@@ -4,6 +4,7 @@ using System.IO;
 using System.Linq;
 using System.Threading.Tasks;
 using Serf.Agent.Handlers;
+using Serf.Cli;
 using Serf.Cluster.Handlers;
 using Serf.Host;
 using Serf.Hosts;
@@ -105,9 +106,10 @@ public sealed class ApplicationRegistryTests : StoredHandlerFixture
 
     private ApplicationRegistry NewRegistry()
     {
-        ApplicationRegistry registry = new(
-            Runner, Runner.Loop.Applications, new CheckpointDirectory(Places, Store.End, Observer), Runner.Configure,
-            static () => MonotonicClock.Now, Observer);
+        ApplicationRegistry? registry = null;
+        registry = new(
+            Runner, Runner.Loop.Applications, new CheckpointDirectory(Places, Store.End, Observer),
+            () => Runner.Configure(registry!.Rules), static () => MonotonicClock.Now, Observer);
         Runner.Configure(registry.Rules);
         return registry;
     }

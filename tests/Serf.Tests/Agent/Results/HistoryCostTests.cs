@@ -11,6 +11,7 @@ using Serf.Hosts.History;
 using Serf.Http.Endpoints;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
+using Serf.Tests.Host;
 using Serf.Wire.Messages;
 using Xunit;
 

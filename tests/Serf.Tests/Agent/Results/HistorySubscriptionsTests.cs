@@ -6,6 +6,7 @@ using Serf.Host;
 using Serf.Hosts.History;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
+using Serf.Tests.Host;
 using Xunit;
 
 namespace Serf.Tests.Agent.Results;

@@ -40,7 +40,8 @@ public sealed class RpcServerTests : IDisposable
     {
         NodeMailbox inbox = new();
         _server = new RpcServer(ClientListener.Open("127.0.0.1:0"), _agent, inbox);
-        _loop = new NodeLoop(_server, inbox);
+        _loop = new NodeLoop(inbox);
+        _loop.Add(_server);
         _server.Start();
         _loop.Start();
     }

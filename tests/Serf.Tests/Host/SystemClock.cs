@@ -1,8 +1,9 @@
 using System;
 using Serf.Cluster;
+using Serf.Host;
 using Serf.Primitives;
 
-namespace Serf.Host;
+namespace Serf.Tests.Host;
 
 /// <summary>The clocks of this machine, for the core.</summary>
 internal sealed class SystemClock : IHostClock

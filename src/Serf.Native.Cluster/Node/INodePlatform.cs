@@ -1,18 +1,17 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Hosts;
 using Serf.Primitives;
 
 namespace Serf.Native.Node;
 
-/// <summary>The thread, clock and name service of a node: real ones, or those of a cluster in memory.</summary>
-internal interface INodeHost : IHostClock
+/// <summary>
+/// The thread, clock and name service of a node: real ones, or those of a cluster in memory. Any thread may post work,
+/// and never waits.
+/// </summary>
+internal interface INodePlatform : IPlatform
 {
-    IEntropy Entropy { get; }
-
-    /// <summary>Runs work on the node's thread later, in the order of the calls. Any thread; never waits.</summary>
-    void Post(Action<Instant> work);
-
     /// <summary>Runs work that waits for the disk, in the order of the calls. The caller limits the amount.</summary>
     void RunOnDisk(Action work);
 

@@ -1,11 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Agent.Api.Rpc;
-using Serf.Agent.Configuration;
-using Serf.Agent.Lifecycle;
-using Serf.Agent.Logging;
-using Serf.Agent.State;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
@@ -19,8 +14,6 @@ using Serf.Cluster.Signing;
 using Serf.Coordinates;
 using Serf.Deploys;
 using Serf.Deploys.Kept;
-using Serf.Host;
-using Serf.Hosts;
 using Serf.Jobs.WorkQueue;
 using Serf.Once;
 using Serf.Primitives;
@@ -31,58 +24,61 @@ using Serf.Rpc.Server;
 using Serf.Wire.Messages;
 using Section = System.Collections.Generic.KeyValuePair<string, Serf.Wire.Messages.Tags>;
 
-namespace Serf.Agent.Api;
+namespace Serf.Hosts;
 
-/// <summary>Carries out the requests of RPC and HTTP clients. On the node thread.</summary>
-internal sealed class ClientApi(
-    AgentOptions options, EventRouter router, AgentTags tags, GracefulLeave leave, LiveSettings settings,
-    ReloadRequests reloads, AgentStats stats, AgentLog log, IMetrics metrics)
-    : IClientAgent
+/// <summary>
+/// Carries out the requests of RPC and HTTP clients. The program adds those that need its configuration and files. On
+/// the node thread.
+/// </summary>
+internal class ClientApi(AgentHost host) : IClientAgent
 {
-    private readonly SerfNode _node = router.Node;
-    private readonly bool _hasStore = options.Config.StorePath.Length > 0;
-    private readonly Dictionary<RpcSession, LogFollower> _logFollowers = [];
+    private readonly SerfNode _node = host.Node;
     private readonly AlarmSurvey _alarms =
-        new(router.Node, router, () => ServiceReason(router) ?? router.Joins.IsolationReason);
+        new(host.Node, host.Platform, () => ServiceReason(host) ?? host.Joins.IsolationReason);
 
-    /// <summary>Set before the first client connects.</summary>
-    public DashboardReply Dashboard { get; set; } = DashboardReply.None;
+    /// <summary>Clients must poll for the end of a job.</summary>
+    public bool RefusesJobWaits { get; init; }
 
-    private long Now => router.WallTime;
+    /// <summary>Events that have neither a receipt nor a refusal yet.</summary>
+    public int OpenEventCount { get; private set; }
 
-    ILog IClientAgent.Log => log;
+    /// <summary>Events that were refused for lack of room.</summary>
+    public ulong RejectedEventCount { get; private set; }
 
-    IMetrics IClientAgent.Metrics => metrics;
+    public virtual ByteString AuthKey => default;
 
-    Instant IClientAgent.Clock => MonotonicClock.Now;
+    private long Now => host.WallTime;
+
+    ILog IClientAgent.Log => host.Log;
+
+    IMetrics IClientAgent.Metrics => host.Metrics;
+
+    Instant IClientAgent.Clock => host.Now;
 
     long IClientAgent.WallTime => Now;
 
-    string? IClientAgent.NotReadyReason => router.Joins.NotReadyReason;
+    string? IClientAgent.NotReadyReason => host.Joins.NotReadyReason;
 
     bool IClientAgent.KeepsReplyOrder => _node.HasDefaultStore;
 
     // With a default store, events are handled whatever the disk does.
-    string? IClientAgent.UnhealthyReason => ServiceReason(router)
-        ?? (_node.HasDefaultStore ? null : _node.Health.OwnDiskError) ?? router.Joins.IsolationReason;
+    string? IClientAgent.UnhealthyReason => ServiceReason(host)
+        ?? (_node.HasDefaultStore ? null : _node.Health.OwnDiskError) ?? host.Joins.IsolationReason;
 
-    bool IClientAgent.HoldsOnlyCopy => _node.OtherStores.HoldsOnlyCopy(MonotonicClock.Now);
+    bool IClientAgent.HoldsOnlyCopy => _node.OtherStores.HoldsOnlyCopy(host.Now);
 
     IJobQueues IClientAgent.Jobs => _node.Jobs.Queues;
 
-    JobEndWaits? IClientAgent.JobEnds => _node.Jobs.Ends;
+    JobEndWaits? IClientAgent.JobEnds => RefusesJobWaits ? null : _node.Jobs.Ends;
 
-    IJobClients? IClientAgent.JobClients =>
-        _hasStore
-            ? field ??= new JobClients(this, _node, settings, router.Handlers, router.Handlers.Loop.Clients)
-            : null;
+    IJobClients? IClientAgent.JobClients => host.JobClients;
 
-    IApplications? IClientAgent.Applications => router.Applications;
+    IApplications? IClientAgent.Applications => host.Applications;
 
-    IStoredEvents? IClientAgent.StoredEvents => router.Streamed;
+    IStoredEvents? IClientAgent.StoredEvents => host.Router.Streamed;
 
     bool IClientAgent.IsFetchingKept =>
-        _node.Deploys.Kept.Exchange.IsFetching || _node.Deploys.Kept.Copies.IsSearching(MonotonicClock.Now);
+        _node.Deploys.Kept.Exchange.IsFetching || _node.Deploys.Kept.Copies.IsSearching(host.Now);
 
     ByteString IClientAgent.ClusterId => _node.Deploys.Kept.Cluster;
 
@@ -90,55 +86,49 @@ internal sealed class ClientApi(
 
     FileManifest? IClientAgent.ManifestOf(ByteString id) => _node.Files.ManifestOf(id);
 
-    IReadOnlyList<KeyValuePair<string, List<string>>> IClientAgent.ProtectedNames => settings.Protection.Names;
-
-    IReadOnlyList<string> IClientAgent.CommandSigners => settings.Protection.Commands;
-
-    ByteString IClientAgent.AuthKey { get; } = ByteString.FromText(options.Get(Settings.RpcAuth));
-
-    ByteString IClientAgent.ReadAuthKey { get; } = ByteString.FromText(options.Get(Settings.RpcReadAuth));
-
-    IReadOnlyList<Section> IClientAgent.Stats() => stats.Sections();
+    // A client knows an agent of Serf.Native by its runtime.
+    public virtual IReadOnlyList<Section> Stats() =>
+    [
+        new("agent", Tags.From([new(ByteString.FromText("name"), _node.Name)])),
+        new("runtime", Tags.From([new(ByteString.FromText("version"), ByteString.FromText("dotnet"))])),
+    ];
 
     // Until the node has joined, it does not know who gets the event.
     string? IClientAgent.RefusalByAll(ByteString wireName, EventTarget? target, bool isQuery) =>
-        _node.RefusalByAll(wireName, target, countsThisNode: true, MonotonicClock.Now, isQuery) is { } refusal
-        && router.Joins.NotReadyReason is null
+        _node.RefusalByAll(wireName, target, countsThisNode: true, host.Now, isQuery) is { } refusal
+        && host.Joins.NotReadyReason is null
             ? refusal
             : null;
 
     bool IClientAgent.NeedsSignature(ByteString name) => _node.NeedsSignature(name);
 
     string? IClientAgent.RefusalBySome(EventRequest request) =>
-        _node.RefusalBySome(request.Name, request.Target, MonotonicClock.Now, request.Lifetime);
-
-    void IClientAgent.Reload(Action<ReloadReply, Instant> onCompleted) =>
-        reloads.Add(onCompleted, MonotonicClock.Now);
+        _node.RefusalBySome(request.Name, request.Target, host.Now, request.Lifetime);
 
     IReadOnlyList<MemberInfo> IClientAgent.Members()
     {
         _node.OnMembersListed();
-        return [.. _node.Members(), .. _node.FailedBefore(MonotonicClock.Now)];
+        return [.. _node.Members(), .. _node.FailedBefore(host.Now)];
     }
 
     void IClientAgent.UserEvent(EventRequest request, Action<string?> onCompleted)
     {
-        log.Write(LogLevel.Debug, () => Describe(request));
+        host.Log.Write(LogLevel.Debug, () => Describe(request));
         Send(request with { Trace = default }, (_, rejection) => onCompleted(rejection?.Text));
     }
 
     void IClientAgent.Join(CallCompleted onCompleted, IReadOnlyList<ByteString> addresses, bool replay)
     {
         List<string> texts = addresses.Select(static address => address.ToString()).ToList();
-        router.Joins.Begin(texts, replay, onCompleted, isRequested: true);
+        host.Joins.Join(texts, replay, onCompleted);
     }
 
-    void IClientAgent.Leave(CallCompleted onCompleted) => leave.LeaveAndEnd(onCompleted, MonotonicClock.Now);
+    void IClientAgent.Leave(CallCompleted onCompleted) => host.Leave.LeaveAndEnd(onCompleted, host.Now);
 
     void IClientAgent.ForceLeave(CallCompleted onCompleted, ReadOnlySpan<byte> node, bool prune)
     {
         string suffix = prune ? " (prune)" : "";
-        log.Write(LogLevel.Info, $"agent: Force leaving node{suffix}: {ByteString.Copy(node)}");
+        host.Log.Write(LogLevel.Info, $"agent: Force leaving node{suffix}: {ByteString.Copy(node)}");
         _node.BeginForceLeave(
             node,
             prune,
@@ -146,50 +136,44 @@ internal sealed class ClientApi(
             {
                 if (error is not null)
                 {
-                    log.Write(LogLevel.Warn, $"agent: failed to remove node{suffix}: {error}");
+                    host.Log.Write(LogLevel.Warn, $"agent: failed to remove node{suffix}: {error}");
                 }
 
                 onCompleted(error, count, now);
             },
-            MonotonicClock.Now);
+            host.Now);
     }
 
     void IClientAgent.SetTags(CallCompleted onCompleted, Tags set, IReadOnlyList<ByteString> delete)
     {
         if (TokenText.RefusalOf(set) is { } error)
         {
-            onCompleted(error, 0, MonotonicClock.Now);
+            onCompleted(error, 0, host.Now);
             return;
         }
 
-        tags.Set(() => Changed(set, delete), MonotonicClock.Now, onCompleted);
+        ChangeTags(own => Changed(own, set, delete), onCompleted);
     }
 
-    void IClientAgent.HoldTags(CallCompleted onCompleted, RpcSession holder, Tags parts) =>
-        tags.Hold(holder, parts, MonotonicClock.Now, onCompleted);
-
-    void IClientAgent.SetHandlers(List<EventFilter> filters, bool isOpen) => settings.SetStreamFilters(filters, isOpen);
+    void IClientAgent.SetHandlers(List<EventFilter> filters, bool isOpen) =>
+        host.Rules.SetStreamFilters(filters, isOpen);
 
     void IClientAgent.OnHandlersResumed(List<EventFilter> filters, ulong first) =>
-        _node.Jobs.WorkQueue.OnHandlerResumed(filters, first, MonotonicClock.Now);
+        _node.Jobs.WorkQueue.OnHandlerResumed(filters, first, host.Now);
 
     string? IClientAgent.Claim(RpcSession holder, ClaimRequest request) =>
-        _node.Deploys.Claims.Hold(holder, request.Claim ?? [], new(request.Key ?? []), MonotonicClock.Now);
+        _node.Deploys.Claims.Hold(holder, request.Claim ?? [], new(request.Key ?? []), host.Now);
 
-    void IClientAgent.ReleaseHeld(RpcSession holder)
-    {
-        tags.Release(holder);
-        _node.Deploys.Claims.Release(holder);
-    }
+    public virtual void ReleaseHeld(RpcSession holder) => _node.Deploys.Claims.Release(holder);
 
     string? IClientAgent.Respond(QueryEvent query, ReadOnlySpan<byte> payload) =>
-        _node.Respond(query, payload, MonotonicClock.Now);
+        _node.Respond(query, payload, host.Now);
 
     Coordinate? IClientAgent.GetCoordinate(ReadOnlySpan<byte> node) => _node.GetCachedCoordinate(node);
 
     void IClientAgent.ChangeKeys(CallCompleted onCompleted, KeyOperation operation, ByteString key, KeyReport report)
     {
-        log.Write(LogLevel.Info, "agent: Initiating " + operation switch
+        host.Log.Write(LogLevel.Info, "agent: Initiating " + operation switch
         {
             KeyOperation.Install => "key installation",
             KeyOperation.Use => "primary key change",
@@ -199,40 +183,37 @@ internal sealed class ClientApi(
         byte[] bytes = [];
         if (operation != KeyOperation.List && Base64Text.Decode(key.ToString(), out bytes) is { } error)
         {
-            onCompleted(error, 0, MonotonicClock.Now);
+            onCompleted(error, 0, host.Now);
             return;
         }
 
-        _node.BeginKeyOperation(operation, bytes, report, onCompleted, MonotonicClock.Now);
+        _node.BeginKeyOperation(operation, bytes, report, onCompleted, host.Now);
     }
 
     void IClientAgent.RotateKeys(RotateKeysRequest request, Action<string?, List<string>> onCompleted)
     {
         // The node would change only its own key, and lock itself out.
-        if (!request.IsForced && router.Joins.NotReadyReason is { } notReadyReason)
+        if (!request.IsForced && host.Joins.NotReadyReason is { } notReadyReason)
         {
             onCompleted($"{RpcErrors.OfNotReady(notReadyReason)}. Run this again later, or with -force", []);
             return;
         }
 
-        log.Write(LogLevel.Info, "agent: Initiating key rotation");
-        new KeyRotation(_node, router, request, onCompleted).Begin();
+        host.Log.Write(LogLevel.Info, "agent: Initiating key rotation");
+        new KeyRotation(_node, host.Platform, request, onCompleted).Begin();
     }
 
-    void IClientAgent.Invite(InviteRequest request, Action<string?, InviteReply> onCompleted) =>
-        router.Invites!.Change(request, onCompleted);
-
     void IClientAgent.Audit(string kind, string name, string detail) =>
-        router.Audit(new HistoryEntry(Now, kind, name.Length > 0 ? name : _node.Name.ToString(), Detail: detail));
+        host.Audit(new HistoryEntry(Now, kind, name.Length > 0 ? name : _node.Name.ToString(), Detail: detail));
 
     EventRejection? IClientAgent.Query(QueryParameters parameters, IQuerySink sink)
     {
-        log.Write(LogLevel.Debug, () =>
+        host.Log.Write(LogLevel.Debug, () =>
             $"agent: Requesting query send: {parameters.Name}. Payload: {GoText.Quote(parameters.Payload)}");
-        EventRejection? rejection = _node.BeginQuery(parameters, sink, MonotonicClock.Now);
+        EventRejection? rejection = _node.BeginQuery(parameters, sink, host.Now);
         if (rejection is not null)
         {
-            log.Write(LogLevel.Warn, "agent: failed to start user query: " + rejection.Text);
+            host.Log.Write(LogLevel.Warn, "agent: failed to start user query: " + rejection.Text);
         }
 
         return rejection;
@@ -240,35 +221,17 @@ internal sealed class ClientApi(
 
     void IClientAgent.AbandonQuery(IQuerySink sink) => _node.AbandonQuery(sink);
 
-    void IClientAgent.RecordDropped() => stats.CountDroppedRecord();
+    void IClientAgent.AttachEvents(RpcSession session) => host.Router.Attach(session);
 
-    void IClientAgent.AttachEvents(RpcSession session) => router.Attach(session);
-
-    void IClientAgent.DetachEvents(RpcSession session) => router.Detach(session);
-
-    void IClientAgent.AttachLog(RpcSession session)
-    {
-        LogFollower follower = new(session, router.Loop.Mailbox);
-        _logFollowers.Add(session, follower);
-        log.History.Subscribe(follower.Accept);
-    }
-
-    void IClientAgent.DetachLog(RpcSession session)
-    {
-        if (_logFollowers.Remove(session, out LogFollower? follower))
-        {
-            follower.Stop();
-            log.History.Unsubscribe(follower.Accept);
-        }
-    }
+    void IClientAgent.DetachEvents(RpcSession session) => host.Router.Detach(session);
 
     void IClientAgent.Report(QueryEvent query, QuerySilence reason, byte[] detail) =>
         _node.Report(query, reason, mayChange: true, detail);
 
-    IReadOnlyList<MemberInfo> IClientAgent.MembersOfCluster() => _node.MembersWithOverdue(MonotonicClock.Now);
+    IReadOnlyList<MemberInfo> IClientAgent.MembersOfCluster() => _node.MembersWithOverdue(host.Now);
 
-    List<KeptStatus> IClientAgent.Kept() => _node.Deploys.CheckKept(MonotonicClock.Now)
-        .ConvertAll(status => status with { Verdict = router.Link.Results.VerdictOf(status) });
+    List<KeptStatus> IClientAgent.Kept() => _node.Deploys.CheckKept(host.Now)
+        .ConvertAll(status => status with { Verdict = host.Link.Results.VerdictOf(status) });
 
     bool IClientAgent.IsDeploy(ByteString name) => _node.Deploys.Kept.Table.Find(name)?.IsDeploy == true;
 
@@ -278,9 +241,9 @@ internal sealed class ClientApi(
 
     void IClientAgent.FindOwnAlarms(Action<OwnAlarms> found)
     {
-        HandlerResultStore results = router.Link.Results;
+        HandlerResultStore results = host.Link.Results;
         results.Summarize(
-            summary => found(OwnAlarmRules.Find(_node, summary, results.Rollouts, results.OnceJobs, router)));
+            summary => found(OwnAlarmRules.Find(_node, summary, results.Rollouts, results.OnceJobs, host.Platform)));
     }
 
     IReadOnlyList<MemberInfo> IClientAgent.PrunedMembers() => _node.PrunedMembers();
@@ -295,9 +258,9 @@ internal sealed class ClientApi(
 
         if (request.Target is { } target)
         {
-            EventRejection? invalid = router.Joins.NotReadyReason is { } notReadyReason
+            EventRejection? invalid = host.Joins.NotReadyReason is { } notReadyReason
                 ? new EventRejection(EventRejectionKind.Overload, RpcErrors.OfNotReady(notReadyReason))
-                : EventRejection.Invalid(target.Check(_node.MembersWithOverdue(MonotonicClock.Now))
+                : EventRejection.Invalid(target.Check(_node.MembersWithOverdue(host.Now))
                     ?? (target is { Files: { } files, Keep: null } && !(files.IsPayload && request.Payload is [_, ..])
                         ? _node.Files.Uploads.Check(files.Id)
                         : null));
@@ -313,9 +276,13 @@ internal sealed class ClientApi(
         Send(request, sent);
     }
 
+    /// <param name="change">Gets the tags that users have set.</param>
+    protected virtual void ChangeTags(Func<Tags, Tags> change, CallCompleted onCompleted) =>
+        _node.BeginSetTags(change(_node.Tags), onCompleted, host.Now);
+
     // An agent that waits for its last jobs still takes their calls, but nothing new should be sent its way.
-    private static string? ServiceReason(EventRouter router) =>
-        router.Node.IsStopping ? RpcNames.Leaving : router.Joins.NotReadyReason;
+    private static string? ServiceReason(AgentHost host) =>
+        host.Node.IsStopping ? RpcNames.Leaving : host.Joins.NotReadyReason;
 
     private void PublishClosing(EventRequest request, Action<EventReceipt, EventRejection?> sent)
     {
@@ -325,9 +292,9 @@ internal sealed class ClientApi(
         {
             sent(default, EventRejection.Invalid("the closing event of the rollout is not valid"));
         }
-        else if (_node.MembersOfCluster(MonotonicClock.Now).Any(MayMistakeClosing))
+        else if (_node.MembersOfCluster(host.Now).Any(MayMistakeClosing))
         {
-            sent(new EventReceipt(router.RecordClosing(request.Name, request.Payload)), null);
+            sent(new EventReceipt(host.Recorder.RecordClosing(request.Name, request.Payload)), null);
         }
         else
         {
@@ -342,7 +309,7 @@ internal sealed class ClientApi(
     string? IClientAgent.FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IResultSink sink)
     {
         // The node would count nobody but itself.
-        if (request.Follow && router.Joins.NotReadyReason is { } notReadyReason)
+        if (request.Follow && host.Joins.NotReadyReason is { } notReadyReason)
         {
             return RpcErrors.OfNotReady(notReadyReason);
         }
@@ -359,11 +326,11 @@ internal sealed class ClientApi(
             request.UnknownTimeout > 0 ? new(request.UnknownTimeout / TimeSpan.NanosecondsPerTick) : null;
         ByteString only = ByteString.FromText(request.Node ?? "");
         return _node.BeginRunWatch(
-            id, request.Follow, retry, request.OutputSize, limit, sink, MonotonicClock.Now, only, patience);
+            id, request.Follow, retry, request.OutputSize, limit, sink, host.Now, only, patience);
     }
 
     void IClientAgent.ReadHistory(HistoryRequest request, IHistorySink sink) =>
-        router.History.ReadOf(_node, request, sink);
+        host.Recorder.Readers.ReadOf(_node, request, sink);
 
     void IClientAgent.AbandonRecords(object sink)
     {
@@ -372,55 +339,55 @@ internal sealed class ClientApi(
             _node.AbandonRunWatch(runs);
         }
 
-        router.History.Abandon(sink);
+        host.Recorder.Readers.Abandon(sink);
     }
 
     void IClientAgent.EndRollout(QueryRollout rollout) => _node.EndRollout(rollout);
 
     HandlerList IClientAgent.Handlers()
     {
-        List<HandlerState> all = router.Handlers.List().Select(WithFetch).ToList();
+        List<HandlerState> all = host.Handlers.List().Select(WithFetch).ToList();
         return new(
             all.ConvertAll(
                 one => one.Queues is null ? one : one with { Waiting = one.Waiting + CountJobs(one, all) }),
-            router.EventCount);
+            host.Recorder.EventCount);
     }
 
     void IClientAgent.SkipHandler(string command, Action<long?, EventCounts, List<ByteString>> onCompleted) =>
-        router.Handlers.Do(handlers =>
+        host.Handlers.Do(handlers =>
         {
             List<ByteString> queues = [];
             EventCounts counts = new();
             long? count = handlers.Skip(command, queues, counts);
-            router.Loop.Post(_ =>
+            host.Platform.Post(_ =>
             {
-                router.Applications?.OnSkipped(command);
+                host.Applications?.OnSkipped(command);
                 onCompleted(count, counts, queues);
             });
         });
 
     string? IClientAgent.Once(in OnceParameters parameters, OnceClient client) =>
-        _node.Once.Begin(parameters, client, MonotonicClock.Now)?.Text;
+        _node.Once.Begin(parameters, client, host.Now)?.Text;
 
     string? IClientAgent.ReportOnceDue(in OnceParameters parameters) => _node.Once.ReportDue(parameters);
 
     string? IClientAgent.ReportOnceRun(
         in OnceParameters parameters, OnceTicket ticket, OnceRunState state, string detail, Func<bool> isThere) =>
-        _node.Once.Report(parameters, ticket, state, detail, isThere, MonotonicClock.Now);
+        _node.Once.Report(parameters, ticket, state, detail, isThere, host.Now);
 
-    ForgetResult IClientAgent.ForgetOnceJob(ByteString name) => _node.Once.Forget(name, MonotonicClock.Now);
+    ForgetResult IClientAgent.ForgetOnceJob(ByteString name) => _node.Once.Forget(name, host.Now);
 
     void IClientAgent.ResetVoters(Action<string?, string> onCompleted) => _node.Once.BeginReset(
         (error, voters) =>
         {
             if (error is null)
             {
-                router.Audit(new HistoryEntry(Now, "reset-voters", _node.Name.ToString(), Detail: "now " + voters));
+                host.Audit(new HistoryEntry(Now, "reset-voters", _node.Name.ToString(), Detail: "now " + voters));
             }
 
             onCompleted(error, voters);
         },
-        MonotonicClock.Now);
+        host.Now);
 
     private static string Describe(EventRequest request)
     {
@@ -429,10 +396,10 @@ internal sealed class ClientApi(
             + $"Payload: {GoText.Quote(request.Payload)}";
     }
 
-    private Tags Changed(Tags set, IReadOnlyList<ByteString> delete)
+    private static Tags Changed(Tags own, Tags set, IReadOnlyList<ByteString> delete)
     {
         HashSet<ByteString> gone = new(delete, ByteString.Comparer);
-        List<KeyValuePair<ByteString, ByteString>> entries = [.. tags.Own.Entries];
+        List<KeyValuePair<ByteString, ByteString>> entries = [.. own.Entries];
         entries.RemoveAll(tag => gone.Contains(tag.Key));
         entries.AddRange(set.Entries);
         return Tags.From(entries);
@@ -457,14 +424,19 @@ internal sealed class ClientApi(
         return Math.Max(count, 0);
     }
 
-    private void Send(EventRequest request, Action<EventReceipt, EventRejection?> onCompleted) => _node.Send(
-        request.Order,
-        (receipt, rejection) =>
-        {
-            RecordRejection(rejection);
-            onCompleted(receipt, rejection);
-        },
-        MonotonicClock.Now);
+    private void Send(EventRequest request, Action<EventReceipt, EventRejection?> onCompleted)
+    {
+        OpenEventCount++;
+        _node.Send(
+            request.Order,
+            (receipt, rejection) =>
+            {
+                OpenEventCount--;
+                RecordRejection(rejection);
+                onCompleted(receipt, rejection);
+            },
+            host.Now);
+    }
 
     private void RecordRejection(EventRejection? rejection)
     {
@@ -473,10 +445,10 @@ internal sealed class ClientApi(
         {
             if (rejection.Kind == EventRejectionKind.Overload)
             {
-                stats.CountRejectedEvent();
+                RejectedEventCount++;
             }
 
-            log.Write(LogLevel.Warn, "agent: failed to send user event: " + rejection.Text);
+            host.Log.Write(LogLevel.Warn, "agent: failed to send user event: " + rejection.Text);
         }
     }
 }
