@@ -4,8 +4,8 @@ using System.Threading;
 using System.Threading.Tasks;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Serf.Jobs.Rpc;
 using Serf.Native.Front;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Native;
 

@@ -1,5 +1,6 @@
 using System;
 using System.Text;
+using Serf.Cluster.Rpc;
 using Serf.Compare.Rpc;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;

@@ -4,6 +4,8 @@ using System.Globalization;
 using System.Linq;
 using System.Net.Sockets;
 using System.Text;
+using Serf.Cluster.Rpc;
+using Serf.Jobs.Rpc;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Codec;
@@ -45,7 +47,7 @@ internal sealed class RpcClient : IDisposable
 
     /// <summary>The jobs of all queues that wait, run or have failed.</summary>
     public int OpenJobs() =>
-        WireCodec.Read(Finish(_calls.Send(RpcCommands.Queues)).Body, out QueueList list) == ReadStatus.Ok
+        WireCodec.Read(Finish(_calls.Send(RpcJobCommands.Queues)).Body, out QueueList list) == ReadStatus.Ok
             ? list.Summaries.Where(queue => queue.IsQueue)
                 .Sum(queue => queue.WaitingCount + queue.RunningCount + queue.FailedCount)
             : throw new InvalidOperationException("The answer to queues cannot be read.");

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Text;
+using Serf.Cluster.Rpc;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;

@@ -6,6 +6,7 @@ using Serf.Cluster.Persistence;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Hosts.History;
+using Serf.Jobs.Rpc;
 using Serf.Once;
 using Serf.Primitives;
 using Serf.Rpc.Server;
@@ -81,7 +82,7 @@ internal abstract class AgentHost : NodeHost, IOnceHost, IHandlerLinkHost
         Node.Deploys.Kept.Open(state.Directory, state.Disk, state.Tags, Now);
         if (state.Clients is { } clients)
         {
-            JobClients = new(Platform, Node, Rules, Handlers, clients.Jobs);
+            JobClients = new(Platform, Node.Jobs, Rules, Handlers.Do, clients.Jobs);
             Applications = new(Handlers, clients.Events, clients.Checkpoints, Rules.Update, () => Now, Log);
         }
     }

@@ -10,10 +10,12 @@ using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
+using Serf.Cluster.Rpc;
 using Serf.Cluster.Signing;
 using Serf.Coordinates;
 using Serf.Deploys;
 using Serf.Deploys.Kept;
+using Serf.Jobs.Rpc;
 using Serf.Jobs.WorkQueue;
 using Serf.Once;
 using Serf.Primitives;
@@ -49,15 +51,15 @@ internal class ClientApi(AgentHost host) : IClientAgent
 
     private long Now => host.WallTime;
 
-    ILog IClientAgent.Log => host.Log;
+    ILog IClientHost.Log => host.Log;
 
     IMetrics IClientAgent.Metrics => host.Metrics;
 
-    Instant IClientAgent.Clock => host.Now;
+    Instant IClientHost.Clock => host.Now;
 
-    long IClientAgent.WallTime => Now;
+    long IClientHost.WallTime => Now;
 
-    string? IClientAgent.NotReadyReason => host.Joins.NotReadyReason;
+    string? IClientHost.NotReadyReason => host.Joins.NotReadyReason;
 
     bool IClientAgent.KeepsReplyOrder => _node.HasDefaultStore;
 
@@ -67,20 +69,19 @@ internal class ClientApi(AgentHost host) : IClientAgent
 
     bool IClientAgent.HoldsOnlyCopy => _node.OtherStores.HoldsOnlyCopy(host.Now);
 
-    IJobQueues IClientAgent.Jobs => _node.Jobs.Queues;
+    IJobQueues IJobsHost.Jobs => _node.Jobs.Queues;
 
-    JobEndWaits? IClientAgent.JobEnds => RefusesJobWaits ? null : _node.Jobs.Ends;
+    JobEndWaits? IJobsHost.JobEnds => RefusesJobWaits ? null : _node.Jobs.Ends;
 
-    IJobClients? IClientAgent.JobClients => host.JobClients;
+    IJobClients? IJobsHost.JobClients => host.JobClients;
 
-    IApplications? IClientAgent.Applications => host.Applications;
+    IApplications? IJobsHost.Applications => host.Applications;
 
     IStoredEvents? IClientAgent.StoredEvents => host.Router.Streamed;
 
-    bool IClientAgent.IsFetchingKept =>
-        _node.Deploys.Kept.Exchange.IsFetching || _node.Deploys.Kept.Copies.IsSearching(host.Now);
+    DeploysExtension? IClientAgent.Deploys => _node.Deploys;
 
-    ByteString IClientAgent.ClusterId => _node.Deploys.Kept.Cluster;
+    OnceCoordinator? IClientAgent.Once => _node.Once;
 
     FileUploads IClientAgent.Uploads => _node.Files.Uploads;
 
@@ -105,7 +106,7 @@ internal class ClientApi(AgentHost host) : IClientAgent
     string? IClientAgent.RefusalBySome(EventRequest request) =>
         _node.RefusalBySome(request.Name, request.Target, host.Now, request.Lifetime);
 
-    IReadOnlyList<MemberInfo> IClientAgent.Members()
+    IReadOnlyList<MemberInfo> IClientHost.Members()
     {
         _node.OnMembersListed();
         return [.. _node.Members(), .. _node.FailedBefore(host.Now)];
@@ -161,11 +162,6 @@ internal class ClientApi(AgentHost host) : IClientAgent
     void IClientAgent.OnHandlersResumed(List<EventFilter> filters, ulong first) =>
         _node.Jobs.WorkQueue.OnHandlerResumed(filters, first, host.Now);
 
-    string? IClientAgent.Claim(RpcSession holder, ClaimRequest request) =>
-        _node.Deploys.Claims.Hold(holder, request.Claim ?? [], new(request.Key ?? []), host.Now);
-
-    public virtual void ReleaseHeld(RpcSession holder) => _node.Deploys.Claims.Release(holder);
-
     string? IClientAgent.Respond(QueryEvent query, ReadOnlySpan<byte> payload) =>
         _node.Respond(query, payload, host.Now);
 
@@ -203,7 +199,7 @@ internal class ClientApi(AgentHost host) : IClientAgent
         new KeyRotation(_node, host.Platform, request, onCompleted).Begin();
     }
 
-    void IClientAgent.Audit(string kind, string name, string detail) =>
+    void IClientHost.Audit(string kind, string name, string detail) =>
         host.Audit(new HistoryEntry(Now, kind, name.Length > 0 ? name : _node.Name.ToString(), Detail: detail));
 
     EventRejection? IClientAgent.Query(QueryParameters parameters, IQuerySink sink)
@@ -228,12 +224,10 @@ internal class ClientApi(AgentHost host) : IClientAgent
     void IClientAgent.Report(QueryEvent query, QuerySilence reason, byte[] detail) =>
         _node.Report(query, reason, mayChange: true, detail);
 
-    IReadOnlyList<MemberInfo> IClientAgent.MembersOfCluster() => _node.MembersWithOverdue(host.Now);
+    IReadOnlyList<MemberInfo> IClientHost.MembersOfCluster() => _node.MembersWithOverdue(host.Now);
 
     List<KeptStatus> IClientAgent.Kept() => _node.Deploys.CheckKept(host.Now)
         .ConvertAll(status => status with { Verdict = host.Link.Results.VerdictOf(status) });
-
-    bool IClientAgent.IsDeploy(ByteString name) => _node.Deploys.Kept.Table.Find(name)?.IsDeploy == true;
 
     void IClientAgent.FindAlarms(Action<AlarmReport> found) => _alarms.Ask(found);
 
@@ -248,7 +242,7 @@ internal class ClientApi(AgentHost host) : IClientAgent
 
     IReadOnlyList<MemberInfo> IClientAgent.PrunedMembers() => _node.PrunedMembers();
 
-    void IClientAgent.Publish(EventRequest request, Action<EventReceipt, EventRejection?> sent)
+    void IClientHost.Publish(EventRequest request, Action<EventReceipt, EventRejection?> sent)
     {
         if (request.Target?.Bytes == ClosingEvent.Target.Bytes)
         {
@@ -365,29 +359,6 @@ internal class ClientApi(AgentHost host) : IClientAgent
                 onCompleted(count, counts, queues);
             });
         });
-
-    string? IClientAgent.Once(in OnceParameters parameters, OnceClient client) =>
-        _node.Once.Begin(parameters, client, host.Now)?.Text;
-
-    string? IClientAgent.ReportOnceDue(in OnceParameters parameters) => _node.Once.ReportDue(parameters);
-
-    string? IClientAgent.ReportOnceRun(
-        in OnceParameters parameters, OnceTicket ticket, OnceRunState state, string detail, Func<bool> isThere) =>
-        _node.Once.Report(parameters, ticket, state, detail, isThere, host.Now);
-
-    ForgetResult IClientAgent.ForgetOnceJob(ByteString name) => _node.Once.Forget(name, host.Now);
-
-    void IClientAgent.ResetVoters(Action<string?, string> onCompleted) => _node.Once.BeginReset(
-        (error, voters) =>
-        {
-            if (error is null)
-            {
-                host.Audit(new HistoryEntry(Now, "reset-voters", _node.Name.ToString(), Detail: "now " + voters));
-            }
-
-            onCompleted(error, voters);
-        },
-        host.Now);
 
     private static string Describe(EventRequest request)
     {

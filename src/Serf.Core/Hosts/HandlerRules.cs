@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Signing;
+using Serf.Jobs.Rpc;
 using Serf.Primitives;
 using Serf.Rpc.Server;
 

@@ -20,6 +20,9 @@ internal sealed class QueueAdministration(
     UnhandledEvents? unhandled, JobObstacles obstacles, ArrivalWaits arrivals, CutOffMembers cutOff)
     : NodePart(node), IJobQueues
 {
+    /// <summary>The one error of <see cref="Create"/> that passes by itself.</summary>
+    public const string Uninformed = "this node has not heard from its cluster yet";
+
     private const int UnconfirmedCountMax = 256;
 
     // For a member that confirms nothing at all in this time.
@@ -322,7 +325,7 @@ internal sealed class QueueAdministration(
 
         if (!classifier.IsInformed)
         {
-            return "this node has not heard from its cluster yet";
+            return Uninformed;
         }
 
         if (name.IsEmpty || name.Length > Node.Options.UserEventSizeMax

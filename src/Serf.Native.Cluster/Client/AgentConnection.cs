@@ -5,6 +5,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Net.Sockets;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Codec;

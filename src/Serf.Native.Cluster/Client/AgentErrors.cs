@@ -1,6 +1,7 @@
 using System;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Cluster.Rpc;
 using Serf.Native.Front;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Threading.Tasks;
 using Serf.Cluster.Queries;
+using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 

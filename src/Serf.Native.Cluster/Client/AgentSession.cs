@@ -5,6 +5,7 @@ using System.Linq;
 using System.Threading;
 using System.Threading.Tasks;
 using Serf.Cluster.Members;
+using Serf.Jobs.Rpc;
 using Serf.Native.Front;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;

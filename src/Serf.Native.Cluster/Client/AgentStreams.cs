@@ -5,6 +5,7 @@ using System.Linq;
 using System.Text;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Cluster.Rpc;
 using Serf.Native.Front;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;

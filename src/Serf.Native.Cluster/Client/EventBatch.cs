@@ -3,9 +3,9 @@ using System.Collections.Generic;
 using System.Diagnostics;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Jobs.Rpc;
 using Serf.Native.Front;
 using Serf.Primitives;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Native.Client;
 
@@ -142,7 +142,7 @@ internal sealed class EventBatch(AgentConnection connection, EventQueue queue, W
 
     private void Send(FinishJobRequest request)
     {
-        _ = connection.Call(RpcCommands.FinishJob, request with { Run = record.Run, Passed = _passed });
+        _ = connection.Call(RpcJobCommands.FinishJob, request with { Run = record.Run, Passed = _passed });
         _passed.Clear();
     }
 }

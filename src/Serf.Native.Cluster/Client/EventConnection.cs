@@ -1,6 +1,7 @@
 using System;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Jobs.Rpc;
 using Serf.Native.Front;
 using Serf.Rpc.Protocol;
 
@@ -29,7 +30,7 @@ internal sealed class EventConnection(AgentConnection connection, EventQueue que
     public async Task<string?> StartAsync(WorkRequest work, CancellationToken cancel)
     {
         RpcResponse reply =
-            await connection.Call(RpcCommands.Work, work, Take).WaitAsync(cancel).ConfigureAwait(false);
+            await connection.Call(RpcJobCommands.Work, work, Take).WaitAsync(cancel).ConfigureAwait(false);
         _sequence = reply.Sequence;
         return reply.Error.Length > 0 ? reply.Error : null;
     }

@@ -4,6 +4,8 @@ using System.Diagnostics;
 using System.Threading;
 using System.Threading.Tasks;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Rpc;
+using Serf.Jobs.Rpc;
 using Serf.Native.Front;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
@@ -39,7 +41,7 @@ internal sealed class JobConnection(
         _ = WatchAsync();
         try
         {
-            RpcResponse reply = await connection.Call(RpcCommands.Work, work with { Confirms = true }, Take)
+            RpcResponse reply = await connection.Call(RpcJobCommands.Work, work with { Confirms = true }, Take)
                 .WaitAsync(cancel).ConfigureAwait(false);
             _sequence = reply.Error == RpcNames.UnsupportedCommand
                 ? throw ClusterErrors.OldAgent()
@@ -80,7 +82,7 @@ internal sealed class JobConnection(
         {
             foreach (int run in _runs.Keys)
             {
-                _ = connection.Call(RpcCommands.FinishJob, new() { Run = run, Failure = "", Releases = true });
+                _ = connection.Call(RpcJobCommands.FinishJob, new() { Run = run, Failure = "", Releases = true });
             }
 
             _runs.Clear();
@@ -118,7 +120,7 @@ internal sealed class JobConnection(
                     Begin(record);
                     break;
                 case WorkRecord.Ping:
-                    _ = connection.Call(RpcCommands.ConfirmJob, new(record.Run));
+                    _ = connection.Call(RpcJobCommands.ConfirmJob, new(record.Run));
                     break;
                 case WorkRecord.Cancel when _runs.TryGetValue(record.Run, out (string, CancellationTokenSource) open):
                     _ = CancelAsync(record.Run, open, record.Reason);
@@ -136,7 +138,7 @@ internal sealed class JobConnection(
     private void Begin(WorkRecord record)
     {
         Task<RpcResponse>? confirmation =
-            record.NeedsConfirmation ? connection.Call(RpcCommands.ConfirmJob, new(record.Run)) : null;
+            record.NeedsConfirmation ? connection.Call(RpcJobCommands.ConfirmJob, new(record.Run)) : null;
 
         // Without a timer, the source needs no disposal, which could overtake its cancellation.
         CancellationTokenSource run = new();
@@ -179,7 +181,7 @@ internal sealed class JobConnection(
             FinishJobRequest end = _givesBack
                 ? new() { Failure = "", Releases = true }
                 : await RunHandlerAsync(job, record.Trace, cancel).ConfigureAwait(false);
-            _ = connection.Call(RpcCommands.FinishJob, end with { Run = record.Run });
+            _ = connection.Call(RpcJobCommands.FinishJob, end with { Run = record.Run });
         }
 
         lock (_lock)

@@ -3,9 +3,9 @@ using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Jobs.Rpc;
 using Serf.Native.Front;
 using Serf.Primitives.Diagnostics;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Native.Client;
 

@@ -1,6 +1,7 @@
 using System;
 using System.Threading;
 using Serf.Cluster;
+using Serf.Cluster.Rpc;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Generic;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Jobs.Rpc;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -32,7 +33,7 @@ internal sealed class WorkerCheck(ILog log)
         List<QueueSummary> queues;
         try
         {
-            RpcResponse reply = AgentErrors.Check(await connection.Call(RpcCommands.Queues).ConfigureAwait(false));
+            RpcResponse reply = AgentErrors.Check(await connection.Call(RpcJobCommands.Queues).ConfigureAwait(false));
             queues = AgentConnection.Read<QueueList>(reply.Body).Summaries;
         }
         catch (ClusterException)

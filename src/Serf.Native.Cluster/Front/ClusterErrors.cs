@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster.Queries;
+using Serf.Cluster.Rpc;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Native.Front;

@@ -5,8 +5,8 @@ using System.Threading.Tasks;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Marks;
+using Serf.Jobs.Rpc;
 using Serf.Primitives;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Native.Front;
 

@@ -1,8 +1,8 @@
 using System;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Jobs.Rpc;
 using Serf.Primitives;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Native.Front;
 

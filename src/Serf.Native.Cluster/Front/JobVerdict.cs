@@ -2,9 +2,9 @@ using System;
 using System.Text;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Jobs.Rpc;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Native.Front;
 

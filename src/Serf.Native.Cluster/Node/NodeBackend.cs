@@ -6,12 +6,12 @@ using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Cluster.Operations;
 using Serf.Cluster.Queries;
+using Serf.Cluster.Rpc;
 using Serf.Cluster.Signing;
 using Serf.Hosts;
 using Serf.Native.Front;
 using Serf.Once;
 using Serf.Primitives;
-using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 
 namespace Serf.Native.Node;

@@ -4,13 +4,13 @@ using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
+using Serf.Cluster.Rpc;
 using Serf.Cluster.Signing;
 using Serf.Hosts;
 using Serf.Native.Front;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 using Serf.Swim;
 using Serf.Wire.Crypto;
 

@@ -1,9 +1,9 @@
 using System;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Jobs.Rpc;
 using Serf.Native.Client;
 using Serf.Native.Front;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Native.Memory;
 

@@ -2,8 +2,8 @@ using System;
 using System.Buffers;
 using System.Net.Sockets;
 using System.Threading;
+using Serf.Cluster.Rpc;
 using Serf.Native.Client;
-using Serf.Rpc.Server;
 
 namespace Serf.Native.Memory;
 

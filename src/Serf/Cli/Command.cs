@@ -4,6 +4,7 @@ using System.IO;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
+using Serf.Cluster.Rpc;
 using Serf.Deploys.Cli.Rollouts;
 using Serf.Primitives;
 using Serf.Primitives.Text;

@@ -1,6 +1,7 @@
 using System;
 using System.Globalization;
 using System.Text;
+using Serf.Cluster.Rpc;
 using Serf.Formats.Json;
 using Serf.Primitives;
 using Serf.Primitives.Text;

@@ -2,6 +2,10 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Rpc;
+using Serf.Deploys.Rpc;
+using Serf.Jobs.Rpc;
+using Serf.Once.Rpc;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Rpc.Server;
@@ -22,7 +26,9 @@ public sealed class ReadOnlyTokenTests
         "runs", "history", "ready", "queues", "jobs", "kept", "alarms",
     ];
 
-    private static readonly Dictionary<string, RpcCommand> _commands = typeof(RpcCommands).GetFields()
+    private static readonly Dictionary<string, RpcCommand> _commands =
+        new[] { typeof(RpcCommands), typeof(RpcJobCommands), typeof(RpcDeployCommands), typeof(RpcOnceCommands) }
+        .SelectMany(list => list.GetFields())
         .Select(field => (RpcCommand)field.GetValue(null)!).ToDictionary(command => command.Name.ToString());
 
     private readonly FakeAgent _agent =

@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Members;
+using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Codec;

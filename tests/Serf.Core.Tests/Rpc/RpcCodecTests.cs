@@ -3,6 +3,8 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
+using Serf.Cluster.Rpc;
+using Serf.Once.Rpc;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;

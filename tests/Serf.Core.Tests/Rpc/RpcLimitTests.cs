@@ -1,6 +1,7 @@
 using System;
 using Serf.Cluster;
 using Serf.Cluster.Queries;
+using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Rpc.Server;

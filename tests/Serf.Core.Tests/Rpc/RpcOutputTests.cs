@@ -2,6 +2,7 @@ using System;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Results.Output;
+using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Rpc.Server;

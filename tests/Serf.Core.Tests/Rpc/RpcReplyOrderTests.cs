@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster;
+using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Rpc.Server;

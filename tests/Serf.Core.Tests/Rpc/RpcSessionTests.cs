@@ -4,6 +4,7 @@ using System.Linq;
 using System.Text;
 using Serf.Cluster;
 using Serf.Cluster.Members;
+using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;

@@ -5,6 +5,7 @@ using Serf.Cluster;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
 using Serf.Cluster.Queries;
+using Serf.Cluster.Rpc;
 using Serf.Coordinates;
 using Serf.Fixtures;
 using Serf.Primitives;

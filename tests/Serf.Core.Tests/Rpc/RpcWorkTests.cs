@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Jobs.Rpc;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Rpc.Server;

@@ -3,7 +3,11 @@ using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using System.Text.RegularExpressions;
+using Serf.Cluster.Rpc;
+using Serf.Deploys.Rpc;
 using Serf.Fixtures;
+using Serf.Jobs.Rpc;
+using Serf.Once.Rpc;
 using Serf.Rpc.Protocol;
 using Xunit;
 
@@ -59,7 +63,8 @@ public sealed class DocumentTests
     {
         string client = File.ReadAllText(Path.Combine(SourceFile.RepositoryRoot, "docs", "examples", "serf.py"));
         IEnumerable<string> listed = client.Split("WITH_BODY = {")[1].Split('}')[0].Split(',').Select(name => name.Trim().Trim('"'));
-        IEnumerable<string> expected = typeof(RpcCommands).GetFields().Select(field => (RpcCommand)field.GetValue(null)!)
+        Type[] lists = [typeof(RpcCommands), typeof(RpcJobCommands), typeof(RpcDeployCommands), typeof(RpcOnceCommands)];
+        IEnumerable<string> expected = lists.SelectMany(list => list.GetFields()).Select(field => (RpcCommand)field.GetValue(null)!)
             .Where(command => command.Response == RpcResponseForm.Body).Select(command => command.Name.ToString());
 
         Assert.Equal(expected.Order(StringComparer.Ordinal), listed);

@@ -7,8 +7,8 @@ using Serf.Cluster;
 using Serf.Cluster.Marks;
 using Serf.Cluster.Signing;
 using Serf.Deploys.Kept;
+using Serf.Deploys.Rpc;
 using Serf.Primitives;
-using Serf.Rpc.Protocol;
 using Xunit;
 
 namespace Serf.Deploys.Tests.Kept;

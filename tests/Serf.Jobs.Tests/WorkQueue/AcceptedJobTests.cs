@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Health;
 using Serf.Cluster.Members;
+using Serf.Cluster.Rpc;
 using Serf.Fixtures;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;

@@ -3,6 +3,7 @@ using System.IO;
 using System.Threading;
 using System.Threading.Channels;
 using System.Threading.Tasks;
+using Serf.Jobs.Rpc;
 using Serf.Native;
 using Serf.Native.Client;
 using Serf.Rpc.Protocol;
@@ -129,7 +130,7 @@ public sealed class EventBatchTests : IAsyncDisposable
         _connection = await AgentSearch.Of(_agent.RpcAddress)
             .ConnectAsync("", TimeSpan.FromMinutes(1), CancellationToken.None);
         RpcResponse reply = await _connection.Call(
-            RpcCommands.Work,
+            RpcJobCommands.Work,
             new() { Events = "user:config", Handler = "raw", Instance = 1, Version = version },
             body => _records.Writer.TryWrite(AgentConnection.Read<WorkRecord>(body)));
         _sequence = reply.Sequence;
@@ -148,6 +149,6 @@ public sealed class EventBatchTests : IAsyncDisposable
 
     private async Task<string> FinishAsync(int passedCount, bool continues = false, string failure = "") =>
         (await _connection.Call(
-            RpcCommands.FinishJob,
+            RpcJobCommands.FinishJob,
             new() { Run = _run, Failure = failure, Passed = new PassedEvent[passedCount], Continues = continues })).Error;
 }

@@ -5,6 +5,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Cluster.Rpc;
+using Serf.Jobs.Rpc;
 using Serf.Native;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
@@ -134,16 +136,16 @@ public sealed class FakeAgentTests : IDisposable
     private byte[] Reply(RequestHeader header, string error)
     {
         using ByteBuffer output = new();
-        RpcCodec.Write(output, new ResponseHeader(error, header.Sequence));
+        RpcWriter.Write(output, new ResponseHeader(error, header.Sequence));
         if (header.Command == RpcCommands.Stats.Name)
         {
             Tags agent = Tags.From([new(ByteString.FromText("name"), ByteString.FromText("a"))]);
             Tags runtime = Tags.From([new(ByteString.FromText("version"), ByteString.FromText(_version))]);
-            RpcCodec.Write(output, new StatsReply([new("agent", agent), new("runtime", runtime)]));
+            RpcWriter.Write(output, new StatsReply([new("agent", agent), new("runtime", runtime)]));
         }
         else if (header.Command == RpcCommands.MembersFiltered.Name)
         {
-            RpcCodec.Write(output, new MembersReply([]));
+            RpcWriter.Write(output, new MembersReply([]));
         }
 
         return output.Written.ToArray();
@@ -168,7 +170,7 @@ public sealed class FakeAgentTests : IDisposable
                     break;
                 }
 
-                if (header.Command == RpcCommands.Work.Name)
+                if (header.Command == RpcJobCommands.Work.Name)
                 {
                     await socket.SendAsync(Reply(header, RpcNames.UnsupportedCommand));
                     break;
@@ -179,8 +181,8 @@ public sealed class FakeAgentTests : IDisposable
                 foreach (ulong time in header.Command == RpcCommands.Event.Name ? _streamedTimes : [])
                 {
                     using ByteBuffer output = new();
-                    RpcCodec.Write(output, new ResponseHeader("", stream));
-                    RpcCodec.Write(output, new ReceivedEvent("user", [], 0, ByteString.FromText("e"), [], default, time));
+                    RpcWriter.Write(output, new ResponseHeader("", stream));
+                    RpcWriter.Write(output, new ReceivedEvent("user", [], 0, ByteString.FromText("e"), [], default, time));
                     await socket.SendAsync(output.Written.ToArray());
                 }
             }

@@ -11,6 +11,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Serf.Cluster.Rpc;
+using Serf.Jobs.Rpc;
 using Serf.Library.Tests.Hosting;
 using Serf.Native;
 using Serf.Native.Client;
@@ -240,7 +242,7 @@ public sealed class JobTests : IAsyncDisposable
         // One message announces the worker and the handler.
         AgentConnection connection = await OpenAsync(other);
         await TestHost.UntilAsync(
-            async () => AgentConnection.Read<QueueList>((await connection.Call(RpcCommands.Queues)).Body).Summaries
+            async () => AgentConnection.Read<QueueList>((await connection.Call(RpcJobCommands.Queues)).Body).Summaries
                 .Exists(static queue => queue.Workers.Count > 0),
             "the handlers");
 
@@ -390,7 +392,7 @@ public sealed class JobTests : IAsyncDisposable
         {
             TaskCompletionSource<byte[]> record = new(TaskCreationOptions.RunContinuationsAsynchronously);
             AgentConnection connection = await OpenAsync(agent);
-            await connection.Call(RpcCommands.Work, new() { Name = ByteString.FromText("q"), Handler = "" }, record.TrySetResult);
+            await connection.Call(RpcJobCommands.Work, new() { Name = ByteString.FromText("q"), Handler = "" }, record.TrySetResult);
             WorkRecord job = AgentConnection.Read<WorkRecord>(await record.Task.WaitAsync(_long));
             Assert.Equal((id, attempt), (job.Id, job.Attempt));
             connection.Close();
@@ -518,11 +520,11 @@ public sealed class JobTests : IAsyncDisposable
     {
         (AgentProcess agent, ISerfCluster client) = await StartAsync("a");
         AgentConnection worker = await OpenAsync(agent);
-        await worker.Call(RpcCommands.Work, new() { Name = ByteString.FromText("long"), Handler = "" }, body =>
+        await worker.Call(RpcJobCommands.Work, new() { Name = ByteString.FromText("long"), Handler = "" }, body =>
         {
             WorkRecord job = AgentConnection.Read<WorkRecord>(body);
             byte[] output = [.. Encoding.UTF8.GetBytes(Faces(2000)), .. job.Payload!];
-            _ = worker.Call(RpcCommands.FinishJob, new() { Run = job.Run, Failure = "", Output = output });
+            _ = worker.Call(RpcJobCommands.FinishJob, new() { Run = job.Run, Failure = "", Output = output });
             return true;
         });
 
@@ -572,13 +574,13 @@ public sealed class JobTests : IAsyncDisposable
         ];
         foreach (WorkRequest request in bad)
         {
-            Assert.NotEmpty((await connection.Call(RpcCommands.Work, request)).Error);
+            Assert.NotEmpty((await connection.Call(RpcJobCommands.Work, request)).Error);
         }
 
         Assert.DoesNotContain("one:", await agent.SucceedAsync("handlers"), StringComparison.Ordinal);
-        Assert.Empty((await connection.Call(RpcCommands.Work, good)).Error);
-        Assert.NotEmpty((await connection.Call(RpcCommands.Work, good)).Error);
-        Assert.NotEmpty((await connection.Call(RpcCommands.FinishJob, new() { Run = 1, Failure = "" })).Error);
+        Assert.Empty((await connection.Call(RpcJobCommands.Work, good)).Error);
+        Assert.NotEmpty((await connection.Call(RpcJobCommands.Work, good)).Error);
+        Assert.NotEmpty((await connection.Call(RpcJobCommands.FinishJob, new() { Run = 1, Failure = "" })).Error);
         await Assert.ThrowsAsync<ArgumentException>(() => client.WaitForJobAsync("17").AsTask());
         connection.Close();
     }
@@ -625,7 +627,7 @@ public sealed class JobTests : IAsyncDisposable
         AgentConnection.OpenAsync(AgentAddress.Parse(agent.RpcAddress), "", _long, default);
 
     private static async Task<string> StateAsync(AgentConnection connection, string id) => Assert.Single(
-        AgentConnection.Read<JobList>((await connection.Call(RpcCommands.Jobs, new(default, "", 0, id, true))).Body).Jobs)
+        AgentConnection.Read<JobList>((await connection.Call(RpcJobCommands.Jobs, new(default, "", 0, id, true))).Body).Jobs)
         .State;
 
     private async Task AssertRefusedAsync(ClusterError error, ISerfCluster client)

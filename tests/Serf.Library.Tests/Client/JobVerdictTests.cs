@@ -6,6 +6,7 @@ using System.Threading;
 using System.Threading.Channels;
 using System.Threading.Tasks;
 using Microsoft.Extensions.Hosting;
+using Serf.Jobs.Rpc;
 using Serf.Library.Tests.Hosting;
 using Serf.Native;
 using Serf.Native.Client;
@@ -36,7 +37,7 @@ public sealed class JobVerdictTests : IAsyncDisposable
         WorkRecord job = await NextAsync(records);
 
         WorkRecord cancel = await NextAsync(records);
-        await worker.Call(RpcCommands.FinishJob, new() { Run = job.Run, Failure = "" });
+        await worker.Call(RpcJobCommands.FinishJob, new() { Run = job.Run, Failure = "" });
 
         Assert.Equal(("cancel", job.Run, "timeout"), (cancel.Kind, cancel.Run, cancel.Reason));
         JobResult result = await ResultAsync(client, id);
@@ -208,7 +209,7 @@ public sealed class JobVerdictTests : IAsyncDisposable
         AgentConnection connection =
             await AgentConnection.OpenAsync(AgentAddress.Parse(agent.RpcAddress), "", _long, default);
         RpcResponse reply = await connection.Call(
-            RpcCommands.Work,
+            RpcJobCommands.Work,
             work with { Name = ByteString.FromText("q"), Handler = "" },
             body => records.Writer.TryWrite(AgentConnection.Read<WorkRecord>(body)));
         if (stops)

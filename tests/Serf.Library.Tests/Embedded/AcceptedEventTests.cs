@@ -2,9 +2,9 @@ using System;
 using System.Collections.Concurrent;
 using System.Linq;
 using System.Threading.Tasks;
+using Serf.Cluster.Rpc;
 using Serf.Library.Tests.Client;
 using Serf.Native;
-using Serf.Rpc.Protocol;
 using Xunit;
 
 namespace Serf.Library.Tests.Embedded;

@@ -3,9 +3,9 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Health;
 using Serf.Jobs.Cli;
+using Serf.Jobs.Rpc;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
-using Serf.Rpc.Protocol;
 using Xunit;
 
 namespace Serf.Tests.Jobs;

@@ -1,5 +1,5 @@
 using Serf.Cluster;
-using Serf.Core.Tests.Rpc;
+using Serf.Fixtures;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Tests.Http;

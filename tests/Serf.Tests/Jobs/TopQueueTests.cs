@@ -6,9 +6,9 @@ using Serf.Cli.Top;
 using Serf.Cluster;
 using Serf.Cluster.Health;
 using Serf.Jobs.Handlers;
+using Serf.Jobs.Rpc;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
-using Serf.Rpc.Protocol;
 using Serf.Tests.Cli.Commands;
 using Xunit;
 

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Wire.Codec;
 
@@ -64,7 +65,7 @@ internal sealed class RpcClientProtocol : IDisposable
         where TRequest : struct, IRecord
     {
         ulong sequence = Begin(command, request is StopRequest stop ? stop.Sequence : 0);
-        RpcCodec.Write(_output, request);
+        RpcWriter.Write(_output, request);
         return sequence;
     }
 
@@ -186,7 +187,7 @@ internal sealed class RpcClientProtocol : IDisposable
     {
         _sequenceLast++;
         _open.Add(_sequenceLast, new OpenCall(command, stopped));
-        RpcCodec.Write(_output, new RequestHeader(command.Name, _sequenceLast));
+        RpcWriter.Write(_output, new RequestHeader(command.Name, _sequenceLast));
         return _sequenceLast;
     }
 

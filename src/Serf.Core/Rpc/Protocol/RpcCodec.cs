@@ -9,7 +9,7 @@ using Serf.Wire.Messages;
 
 namespace Serf.Rpc.Protocol;
 
-/// <summary>Reads and writes headers and bodies (<c>docs/protocol/rpc.md#encoding</c>).</summary>
+/// <summary>Reads the bodies that need more than their fields (<c>docs/protocol/rpc.md#encoding</c>).</summary>
 internal static class RpcCodec
 {
     /// <param name="coordinate">Null if the agent does not know it.</param>
@@ -65,14 +65,5 @@ internal static class RpcCodec
         }
 
         return status;
-    }
-
-    /// <summary>Adds a record in the modern forms of MessagePack.</summary>
-    internal static void Write<TRecord>(ByteBuffer output, scoped in TRecord record)
-        where TRecord : struct, IRecord, allows ref struct
-    {
-        int size = FieldWriter.Write(record, MsgpackWriter.Measuring(modern: true)).Written;
-        FieldWriter.Write(record, new MsgpackWriter(output.GetSpan(size), modern: true));
-        output.Advance(size);
     }
 }

@@ -1,44 +1,9 @@
+using Serf.Cluster.Rpc;
 using Serf.Primitives;
-using Serf.Wire.Codec;
 
 namespace Serf.Rpc.Protocol;
 
-/// <summary>The next thing that a client gets for a command.</summary>
-internal enum RpcResponseForm : byte
-{
-    /// <summary>A reply without a body.</summary>
-    Plain,
-
-    /// <summary>A reply with a body.</summary>
-    Body,
-
-    /// <summary>A reply without a body, and then records.</summary>
-    Opening,
-
-    /// <summary>A record.</summary>
-    Record,
-}
-
-/// <summary>A command of the protocol, for the client and for the agent.</summary>
-/// <param name="hasBody">Whether the request has a body.</param>
-internal class RpcCommand(string name, RpcResponseForm response = RpcResponseForm.Plain, bool hasBody = false)
-{
-    public ByteString Name { get; } = ByteString.FromText(name);
-
-    public RpcResponseForm Response => response;
-
-    public bool HasBody => hasBody;
-
-    /// <summary>The read-only token permits it: it sends nothing, changes nothing and shows no key.</summary>
-    public bool IsReadOnly { get; init; }
-}
-
-/// <summary>A command whose request has the body <typeparamref name="TRequest"/>.</summary>
-internal sealed class RpcCommand<TRequest>(string name, RpcResponseForm response = RpcResponseForm.Plain)
-    : RpcCommand(name, response, hasBody: true)
-    where TRequest : struct, IRecord;
-
-/// <summary>All commands (<c>docs/protocol/rpc.md#commands</c>).</summary>
+/// <summary>The centre's commands (<c>docs/protocol/rpc.md#commands</c>).</summary>
 internal static class RpcCommands
 {
     public static readonly RpcCommand<HandshakeRequest> Handshake = new("handshake") { IsReadOnly = true };
@@ -88,29 +53,7 @@ internal static class RpcCommands
 
     /// <summary>Read-only, because the reply has no token if the agent has <c>rpc_auth</c>.</summary>
     public static readonly RpcCommand Dashboard = new("dashboard", RpcResponseForm.Body) { IsReadOnly = true };
-    public static readonly RpcCommand<OnceRequest> Once = new("once", RpcResponseForm.Body);
-    public static readonly RpcCommand<OnceRunRequest> OnceRun = new("once-run");
-    public static readonly RpcCommand<OnceForgetRequest> OnceForget = new("once-forget", RpcResponseForm.Body);
-    public static readonly RpcCommand ResetVoters = new("reset-voters", RpcResponseForm.Body);
-    public static readonly RpcCommand Kept = new("kept", RpcResponseForm.Body) { IsReadOnly = true };
-    public static readonly RpcCommand<ClaimRequest> Claim = new("claim");
     public static readonly RpcCommand Alarms = new("alarms", RpcResponseForm.Body) { IsReadOnly = true };
-
-    public static readonly RpcCommand Queues = new("queues", RpcResponseForm.Body) { IsReadOnly = true };
-    public static readonly RpcCommand<JobsRequest> Jobs =
-        new("jobs", RpcResponseForm.Body) { IsReadOnly = true };
-    public static readonly RpcCommand<RetryJobsRequest> RetryJobs = new("retry-jobs", RpcResponseForm.Body);
-    public static readonly RpcCommand<NamedJob> CancelJob = new("cancel-job", RpcResponseForm.Body);
-    public static readonly RpcCommand<QueueRequest> CreateQueue = new("create-queue", RpcResponseForm.Body);
-    public static readonly RpcCommand<QueueRequest> ClearQueue = new("clear-queue", RpcResponseForm.Body);
-
-    public static readonly RpcCommand<QueueRequest> ClearFailedJobs = new("clear-failed-jobs", RpcResponseForm.Body);
-    public static readonly RpcCommand<QueueRequest> DeleteQueue = new("delete-queue", RpcResponseForm.Body);
-    public static readonly RpcCommand<WorkRequest> Work = new("work", RpcResponseForm.Opening);
-    public static readonly RpcCommand<ConfirmJobRequest> ConfirmJob = new("confirm-job");
-    public static readonly RpcCommand<FinishJobRequest> FinishJob = new("finish-job");
-    public static readonly RpcCommand Drain = new("drain", RpcResponseForm.Body);
-    public static readonly RpcCommand Resume = new("resume", RpcResponseForm.Body);
 
     /// <summary>The bytes of header and body. The largest payload of a job leaves room for name and target.</summary>
     /// <param name="command">Null if it is unknown.</param>

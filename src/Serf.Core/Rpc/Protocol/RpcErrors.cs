@@ -1,6 +1,8 @@
 using System;
+using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Marks;
+using Serf.Cluster.Rpc;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Jobs;

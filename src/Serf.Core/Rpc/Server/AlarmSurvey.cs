@@ -5,11 +5,11 @@ using Serf.Cluster;
 using Serf.Cluster.Health;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
+using Serf.Cluster.Rpc;
 using Serf.Deploys.Kept;
 using Serf.Deploys.Records;
 using Serf.Deploys.Turns;
 using Serf.Primitives;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Rpc.Server;
 

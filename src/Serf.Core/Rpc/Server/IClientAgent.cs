@@ -8,11 +8,12 @@ using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
+using Serf.Cluster.Rpc;
 using Serf.Coordinates;
 using Serf.Deploys;
 using Serf.Deploys.Kept;
 using Serf.Jobs.Handlers;
-using Serf.Jobs.WorkQueue;
+using Serf.Jobs.Rpc;
 using Serf.Once;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -25,27 +26,16 @@ namespace Serf.Rpc.Server;
 /// The agent behind an <see cref="RpcSession"/>. All calls come on the node's thread. The agent calls each
 /// <c>ended</c> exactly once, either immediately or later.
 /// </summary>
-internal interface IClientAgent
+internal interface IClientAgent : IJobsHost
 {
     /// <summary>
     /// Other commands wait for the reply to a plain event, as in HashiCorp Serf, although the event waits for a store.
     /// </summary>
     bool KeepsReplyOrder => false;
 
-    ILog Log { get; }
-
     IMetrics Metrics => NoMetrics.Instance;
 
-    /// <summary>The current time, which long-running work uses to detect that it has run too long.</summary>
-    Instant Clock => default;
-
-    /// <summary>Milliseconds since 1970.</summary>
-    long WallTime => 0;
-
-    /// <summary>Why the node does not know the members of its cluster yet; null if it does.</summary>
-    string? NotReadyReason => null;
-
-    /// <summary>The same for health checks. They also fail while a restarted node reaches no member.</summary>
+    /// <summary>Why health checks fail: the node is not ready, or has restarted and reaches no member.</summary>
     string? UnhealthyReason => NotReadyReason;
 
     /// <summary>The token that clients must send; empty for none.</summary>
@@ -56,29 +46,16 @@ internal interface IClientAgent
 
     DashboardReply Dashboard => DashboardReply.None;
 
-    /// <summary>The work queues of the cluster.</summary>
-    IJobQueues Jobs { get; }
+    /// <summary>Null if the agent has no deploys.</summary>
+    DeploysExtension? Deploys => null;
 
-    /// <summary>Null if clients must poll for the end of a job.</summary>
-    JobEndWaits? JobEnds => null;
+    /// <summary>Null if the agent does not vote.</summary>
+    OnceCoordinator? Once => null;
 
     FileUploads Uploads => new(store: null);
 
-    /// <inheritdoc cref="KeptReply" path="/param[@name='IsFetching']"/>
-    bool IsFetchingKept => false;
-
-    /// <inheritdoc cref="KeptEvents.Cluster"/>
-    ByteString ClusterId => default;
-
-    /// <inheritdoc cref="Serf.Deploys.DeploysExtension.CheckKept"/>
+    /// <inheritdoc cref="DeploysExtension.CheckKept"/>
     List<KeptStatus> Kept() => [];
-
-    /// <summary>Whether the node knows this kept name as that of a deploy.</summary>
-    bool IsDeploy(ByteString name) => false;
-
-    /// <summary>Holds or renews the session's claim to a turn.</summary>
-    /// <returns>Null, or the reason for a refusal.</returns>
-    string? Claim(RpcSession holder, ClaimRequest request) => "this node holds no claims";
 
     /// <inheritdoc cref="AlarmSurvey.Ask"/>
     void FindAlarms(Action<AlarmReport> found) => found(new([], []));
@@ -92,12 +69,6 @@ internal interface IClientAgent
 
     /// <inheritdoc cref="FileExchange.ManifestOf"/>
     FileManifest? ManifestOf(ByteString id) => null;
-
-    /// <summary>Ordered by name.</summary>
-    IReadOnlyList<MemberInfo> Members();
-
-    /// <inheritdoc cref="ClusterNode.MembersWithOverdue"/>
-    IReadOnlyList<MemberInfo> MembersOfCluster() => Members();
 
     /// <inheritdoc cref="ClusterNode.PrunedMembers"/>
     IReadOnlyList<MemberInfo> PrunedMembers() => [];
@@ -132,12 +103,6 @@ internal interface IClientAgent
     /// <inheritdoc cref="OtherStores.HoldsOnlyCopy"/>
     bool HoldsOnlyCopy => false;
 
-    /// <summary>Null if the agent has no event store.</summary>
-    IJobClients? JobClients => null;
-
-    /// <summary>Null if the agent has no event store.</summary>
-    IApplications? Applications => null;
-
     /// <summary>The setting <c>run_signers</c> in effect, as <c>NAME:KEY</c>.</summary>
     IReadOnlyList<string> CommandSigners => [];
 
@@ -159,8 +124,8 @@ internal interface IClientAgent
     {
     }
 
-    /// <summary>The session has ended, and may have held tags or a claim.</summary>
-    void ReleaseHeld(RpcSession holder)
+    /// <summary>The session has ended, and may have held tags.</summary>
+    void ReleaseTags(RpcSession holder)
     {
     }
 
@@ -198,10 +163,6 @@ internal interface IClientAgent
     /// <summary>Sections in order of their names.</summary>
     IReadOnlyList<KeyValuePair<string, Tags>> Stats();
 
-    /// <summary>Sends an event whose handlers the client wants to follow.</summary>
-    /// <param name="sent">Called with the receipt, and null or why the event was refused.</param>
-    void Publish(EventRequest request, Action<EventReceipt, EventRejection?> sent);
-
     /// <returns>Null, or the reason why the request was refused. The sink then receives nothing.</returns>
     string? FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IResultSink sink);
 
@@ -216,23 +177,6 @@ internal interface IClientAgent
     {
     }
 
-    /// <inheritdoc cref="OnceCoordinator.Begin"/>
-    string? Once(in OnceParameters parameters, OnceClient client) => "this agent does not vote";
-
-    /// <inheritdoc cref="OnceCoordinator.ReportDue"/>
-    string? ReportOnceDue(in OnceParameters parameters) => "this agent does not vote";
-
-    /// <inheritdoc cref="OnceCoordinator.Report"/>
-    string? ReportOnceRun(
-        in OnceParameters parameters, OnceTicket ticket, OnceRunState state, string detail, Func<bool> isThere) =>
-        "this agent does not vote";
-
-    /// <inheritdoc cref="OnceCoordinator.Forget"/>
-    ForgetResult ForgetOnceJob(ByteString name) => ForgetResult.Refused("this agent does not vote");
-
-    /// <inheritdoc cref="OnceCoordinator.BeginReset"/>
-    void ResetVoters(Action<string?, string> onCompleted) => onCompleted("this agent does not vote", "");
-
     /// <summary>Makes, cancels or lists invites.</summary>
     /// <param name="onCompleted">Called with null or the error, when the change is on disk.</param>
     void Invite(InviteRequest request, Action<string?, InviteReply> onCompleted) =>
@@ -246,12 +190,6 @@ internal interface IClientAgent
     /// names of those that were in memory, and with the command's queues.
     /// </param>
     void SkipHandler(string command, Action<long?, EventCounts, List<ByteString>> onCompleted);
-
-    /// <summary>Records a client's change in this node's log and history.</summary>
-    /// <param name="name">What was changed; empty for this node.</param>
-    void Audit(string kind, string name, string detail)
-    {
-    }
 
     /// <summary>A client is too slow: an event, a log line or an answer was not sent to it.</summary>
     void RecordDropped()

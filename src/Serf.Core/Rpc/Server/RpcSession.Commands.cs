@@ -4,18 +4,18 @@ using Serf.Cluster;
 using Serf.Cluster.Health;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
+using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
-using Serf.Wire.Codec;
 using Serf.Wire.Messages;
 
 namespace Serf.Rpc.Server;
 
-/// <summary>The commands (<c>docs/protocol/rpc.md#commands</c>).</summary>
+/// <summary>The centre's commands (<c>docs/protocol/rpc.md#commands</c>).</summary>
 internal sealed partial class RpcSession
 {
-    private static readonly CommandTable _commands = new()
+    private static readonly RpcTable<RpcSession> _commands = new()
     {
         { RpcCommands.Handshake, static (session, request) => session.Handshake(request.Version) },
         { RpcCommands.Auth, static (session, request) => session.Authenticate(request.Token) },
@@ -70,11 +70,7 @@ internal sealed partial class RpcSession
                 "", new CoordinateReply(session._agent.GetCoordinate(request.Node.Span)))
         },
         { RpcCommands.Handlers, static session => session.Reply("", session._agent.Handlers()) },
-        {
-            RpcCommands.SkipHandler,
-            static (session, request) => session.Queues.SkipHandler(request.Command, session.Begin<QueueResult>(
-                result => session.Reply(result.Error, new SkipHandlerReply(result.Change.Count, result.Names))))
-        },
+        { RpcCommands.SkipHandler, static (session, request) => session.SkipHandler(request.Command) },
         { RpcCommands.Publish, static (session, request) => session.Publish(request) },
         { RpcCommands.PublishTo, static (session, request) => session.Publish(request.Event) },
         { RpcCommands.Runs, static (session, request) => session.FollowRuns(request) },
@@ -84,53 +80,12 @@ internal sealed partial class RpcSession
         { RpcCommands.UploadPiece, static (session, request) => session.UploadPiece(request) },
         { RpcCommands.Invite, static (session, request) => session.Invite(request) },
         { RpcCommands.Dashboard, static session => session.Reply("", session._agent.Dashboard) },
-        { RpcCommands.Once, static (session, request) => session.Once(request) },
-        { RpcCommands.OnceRun, static (session, request) => session.ReportOnceRun(request) },
-        { RpcCommands.OnceForget, static (session, request) => session.ForgetOnceJob(request) },
-        { RpcCommands.ResetVoters, static session => session.ResetVoters() },
-        {
-            RpcCommands.Kept,
-            static session => session.Reply("", new KeptReply(
-                session._agent.Kept().ConvertAll(static one => new RpcKept(one)), session._agent.IsFetchingKept,
-                session._agent.ClusterId.Span.ToArray()))
-        },
         {
             RpcCommands.Alarms,
             static session => session._agent.FindAlarms(
                 session.Begin<AlarmReport>(report => session.Reply("", AlarmsReply.Of(report))))
         },
-        { RpcCommands.Claim, static (session, request) => session.Reply(session._agent.Claim(session, request) ?? "") },
-        { RpcCommands.Queues, static session => session.ListQueues() },
-        { RpcCommands.Jobs, static (session, request) => session.ListJobs(request) },
-        { RpcCommands.RetryJobs, static (session, request) => session.RetryJobs(request.Jobs) },
-        {
-            RpcCommands.CancelJob,
-            static (session, request) => session.Queues.Cancel(request.Id, session.BeginChange())
-        },
-        {
-            RpcCommands.CreateQueue,
-            static (session, request) => session.Queues.Create(request.Name, session.BeginChange())
-        },
-        {
-            RpcCommands.ClearQueue,
-            static (session, request) => session.Queues.Clear(request.Name, request.State ?? "", session.BeginChange())
-        },
-        {
-            RpcCommands.ClearFailedJobs,
-            static (session, request) => session.Queues.ClearFailed(request.Name, session.BeginChange())
-        },
-        {
-            RpcCommands.DeleteQueue,
-            static (session, request) => session.Queues.Delete(request.Name, session.BeginChange())
-        },
-        { RpcCommands.Work, static (session, request) => session.Work(request) },
-        { RpcCommands.ConfirmJob, static (session, request) => session.ConfirmJob(request.Run) },
-        { RpcCommands.FinishJob, static (session, request) => session.FinishJob(request) },
-        { RpcCommands.Drain, static session => session.Queues.SetDraining(true, session.BeginChange()) },
-        { RpcCommands.Resume, static session => session.Queues.SetDraining(false, session.BeginChange()) },
     };
-
-    private delegate ReadStatus CommandWork(RpcSession session, ReadOnlySpan<byte> body);
 
     private void ChangeTags(TagsRequest request)
     {
@@ -172,9 +127,6 @@ internal sealed partial class RpcSession
         return request.IsChecked ? RefusalByAll(request.Name, request.Target) : null;
     }
 
-    private string? DeclareQueueOf(in EventRequest request) =>
-        request.IsJob ? Queues.Declare(new UserEvent(0, request.Name, null, coalesce: false).Name) : null;
-
     private void SendEvent(EventRequest request)
     {
         if (RefusalOf(request) is { } refusal)
@@ -183,7 +135,7 @@ internal sealed partial class RpcSession
             return;
         }
 
-        ulong sequence = _header.Sequence;
+        ulong sequence = Sequence;
         bool isLate = false;
         bool holdsCommands = false;
         _isReplyDue = true;
@@ -234,7 +186,7 @@ internal sealed partial class RpcSession
             Reply(error, sequence);
         }
 
-        if (!_isClosed)
+        if (!IsClosed)
         {
             Process(_agent.Clock);
         }
@@ -260,23 +212,17 @@ internal sealed partial class RpcSession
 
     private void Publish(EventRequest request)
     {
-        if (!request.Trace.IsEmpty && !(request.IsJob && TraceMark.IsTrace(request.Trace.Span)))
-        {
-            Reply("only a job has a trace, which must be a W3C traceparent of version 00", new PublishReply(""));
-            return;
-        }
-
-        if ((RefusalOf(request) ?? DeclareQueueOf(request)) is { } refusal)
+        if (RefusalOfPublish(request) is { } refusal)
         {
             _wasEventTooMany |= RpcErrors.KindOf(refusal) == RpcErrorKind.Overload;
             Reply(refusal, new PublishReply(""));
             return;
         }
 
-        ulong sequence = _header.Sequence;
+        ulong sequence = Sequence;
         string? refusalBySome = request.IsChecked ? _agent.RefusalBySome(request) : null;
         HoldFiles(request.Target);
-        Queues.Publish(request, (receipt, rejection) =>
+        Publish(request, (receipt, rejection) =>
         {
             _wasEventTooMany |= rejection is not null && (rejection.Kind == EventRejectionKind.Overload
                 || RpcErrors.KindOf(rejection.Text) == RpcErrorKind.Overload);
@@ -286,6 +232,39 @@ internal sealed partial class RpcSession
             Send(rejection?.Text, sequence, reply);
         });
     }
+
+    private string? RefusalOfPublish(in EventRequest request)
+    {
+        string? refusal = null;
+        foreach (IRpcCommands extension in _extensions)
+        {
+            refusal ??= extension.ErrorOf(request);
+        }
+
+        refusal ??= RefusalOf(request);
+        foreach (IRpcCommands extension in _extensions)
+        {
+            refusal ??= extension.Prepare(request);
+        }
+
+        return refusal;
+    }
+
+    private void Publish(in EventRequest request, Action<EventReceipt, EventRejection?> sent)
+    {
+        foreach (IRpcCommands extension in _extensions)
+        {
+            if (extension.TryPublish(request, sent))
+            {
+                return;
+            }
+        }
+
+        _agent.Publish(request, sent);
+    }
+
+    private void SkipHandler(string command) =>
+        AgentOperations.SkipHandler(_agent, command, Begin<SkipResult>(end => Reply(end.Refusal?.Text, end.Reply)));
 
     private void ChangeKeys(KeyOperation operation, ByteString key)
     {
@@ -299,7 +278,7 @@ internal sealed partial class RpcSession
 
     private void RotateKeys(RotateKeysRequest request)
     {
-        ulong sequence = _header.Sequence;
+        ulong sequence = Sequence;
         _agent.RotateKeys(request, (error, lines) => Send(
             error, sequence, new RotateKeysReply(lines.ConvertAll(ByteString.FromText))));
     }
@@ -339,7 +318,7 @@ internal sealed partial class RpcSession
         _uploadId = new(request.Id ?? []);
         _agent.Uploads.Put(
             _uploadId, request.Number, request.Bytes ?? [], error => onCompleted(error, 0, _agent.Clock),
-            _now);
+            Now);
     }
 
     private void Invite(InviteRequest request)
@@ -369,33 +348,6 @@ internal sealed partial class RpcSession
         {
             NotReadyReason = (isDetailed ? _agent.NotReadyReason : null) ?? "",
         });
-    }
-
-    /// <summary>The work of a session for each command.</summary>
-    private sealed class CommandTable()
-        : Dictionary<ByteString, (RpcCommand Command, CommandWork Run)>(ByteString.Comparer)
-    {
-        public void Add(RpcCommand command, Action<RpcSession> run) => Add(
-            command.Name,
-            (command, (session, _) =>
-            {
-                run(session);
-                return ReadStatus.Ok;
-            }));
-
-        public void Add<TRequest>(RpcCommand<TRequest> command, Action<RpcSession, TRequest> run)
-            where TRequest : struct, IRecord => Add(
-            command.Name,
-            (command, (session, body) =>
-            {
-                ReadStatus status = WireCodec.Read(body, out TRequest request);
-                if (status == ReadStatus.Ok)
-                {
-                    run(session, request);
-                }
-
-                return status;
-            }));
     }
 
     private sealed class UnansweredEvent(ulong sequence, ByteString name, byte[]? payload)

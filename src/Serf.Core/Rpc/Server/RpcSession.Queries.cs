@@ -7,6 +7,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
+using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
@@ -67,7 +68,7 @@ internal sealed partial class RpcSession
         };
 
         // The agent passes on answers only after this call, so none comes before the reply.
-        OpenQuery query = new(this, _header.Sequence, request.Reports, parameters.Rollout);
+        OpenQuery query = new(this, Sequence, request.Reports, parameters.Rollout);
         _openQueries.Add(query);
         _isReplyDue = true;
         EventRejection? rejection = AgentOperations.Query(_agent, parameters, query, mayPing: true);
@@ -77,13 +78,6 @@ internal sealed partial class RpcSession
         }
 
         ReplyOnce(rejection?.Text);
-    }
-
-    // A non-zero time must not round to zero, which means the default.
-    private static TimeSpan Duration(long nanoseconds)
-    {
-        long ticks = nanoseconds / TimeSpan.NanosecondsPerTick;
-        return new TimeSpan(ticks == 0 ? Math.Sign(nanoseconds) : ticks);
     }
 
     private void FollowRuns(FollowRunsRequest request)
@@ -108,7 +102,7 @@ internal sealed partial class RpcSession
 
         request.IsReadOnly = Access != ClientAccess.Full;
         request.OutputSize = Math.Clamp(request.OutputSize, 0, Limits.RunOutputSizeMax);
-        RecordStream stream = new(this, _header.Sequence) { WantsOutput = request.WantsOutput };
+        RecordStream stream = new(this, Sequence) { WantsOutput = request.WantsOutput };
         TimeSpan limit = request.Timeout == 0 ? FollowRunsRequest.PollTimeout : Duration(request.Timeout);
         Open(stream, _agent.FollowRuns(id, request, limit, stream));
     }
@@ -136,7 +130,7 @@ internal sealed partial class RpcSession
             return;
         }
 
-        RecordStream stream = new(this, _header.Sequence) { IsHistory = true };
+        RecordStream stream = new(this, Sequence) { IsHistory = true };
         Open(stream, null);
         _agent.ReadHistory(request, stream);
     }
@@ -197,7 +191,7 @@ internal sealed partial class RpcSession
         public void Ended()
         {
             // Never dropped: the client waits for it.
-            if (!session._isClosed)
+            if (!session.IsClosed)
             {
                 session._openQueries.Remove(this);
             }
@@ -207,7 +201,7 @@ internal sealed partial class RpcSession
 
         private void Pass(QueryRecord record)
         {
-            if (session._isClosed || session.HasRoom())
+            if (session.IsClosed || session.HasRoom())
             {
                 session.Send("", sequence, record, isRecord: true);
                 return;
@@ -237,7 +231,7 @@ internal sealed partial class RpcSession
 
         public bool HasRoomForOutput => HasRoom && session._output.PendingSize < Limits.RpcStreamSizeKept;
 
-        public bool HasUnsent => !session._isClosed && session._output.PendingSize > 0;
+        public bool HasUnsent => !session.IsClosed && session._output.PendingSize > 0;
 
         public bool HasRoom => session._output.HasRoom;
 

@@ -4,6 +4,7 @@ using Serf.Cluster;
 using Serf.Cluster.Delivery;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Queries;
+using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
@@ -249,7 +250,7 @@ internal sealed partial class RpcSession
         {
             Reply(RpcNames.InvalidFilter);
         }
-        else if (_streams.Exists(open => open.Sequence == _header.Sequence))
+        else if (_streams.Exists(open => open.Sequence == Sequence))
         {
             Reply("Stream with given sequence exists");
         }
@@ -262,7 +263,7 @@ internal sealed partial class RpcSession
             // The reply first, so that no record comes before it.
             Reply("");
             EventStream stream = new(
-                _header.Sequence, filters, request.IsPassive, request.WantsGaps, request.WantsReports);
+                Sequence, filters, request.IsPassive, request.WantsGaps, request.WantsReports);
             _streams.Add(stream);
             AddHandlers(stream, request.Handled ?? []);
             if (!_isAttached)
@@ -321,7 +322,7 @@ internal sealed partial class RpcSession
         else
         {
             Reply("");
-            _monitor = _header.Sequence;
+            _monitor = Sequence;
             _monitorLevel = (LogLevel)level;
             _isDroppingLogs = false;
             _agent.AttachLog(this);
@@ -336,7 +337,11 @@ internal sealed partial class RpcSession
             DetachMonitor();
         }
 
-        StopWork(stream);
+        foreach (IRpcCommands extension in _extensions)
+        {
+            extension.Stop(stream);
+        }
+
         StopRuns(stream);
         int index = _streams.FindIndex(open => open.Sequence == stream);
         if (index >= 0)
@@ -352,7 +357,7 @@ internal sealed partial class RpcSession
 
     private void Respond(RespondRequest request)
     {
-        Expire(_now);
+        Expire(Now);
         int index = _queries.FindIndex(pending => pending.Id == request.Id);
         if (index < 0)
         {
@@ -415,8 +420,8 @@ internal sealed partial class RpcSession
         _recordStreams.ForEach(_agent.AbandonRecords);
         _recordStreams.Clear();
         _queries.Clear();
-        DetachWork();
-        _agent.ReleaseHeld(this);
+        Array.ForEach(_extensions, static extension => extension.Closed());
+        _agent.ReleaseTags(this);
         _agent.Uploads.Hold(_heldId, default);
         _heldId = default;
         if (!_uploadId.IsEmpty)

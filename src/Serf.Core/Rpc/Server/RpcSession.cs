@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
 using Serf.Cluster;
 using Serf.Cluster.Queries;
+using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
@@ -13,11 +14,11 @@ namespace Serf.Rpc.Server;
 /// <summary>
 /// Server side of one RPC connection: handshake, authentication, dispatch, streams
 /// (<c>docs/protocol/rpc.md</c>). The commands of a connection run one after another. Only <c>publish</c>,
-/// <c>rotate-keys</c>, <c>once</c>, the wait for a job and an event that waits for the disk do not block later
-/// commands. Stream records may come between the replies.
+/// <c>rotate-keys</c>, an event that waits for the disk and the long waits of extensions do not block later commands.
+/// Stream records may come between the replies.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "Closed gives all back")]
-internal sealed partial class RpcSession : IClientSession
+internal sealed partial class RpcSession : RpcConnection, IClientSession
 {
     /// <summary>
     /// The same limit before the handshake, and before authentication if a token is required.
@@ -28,11 +29,14 @@ internal sealed partial class RpcSession : IClientSession
     private readonly IRpcOutput _output;
     private readonly TokenGuard _guard;
     private readonly RpcInput _input = new();
-    private readonly ByteBuffer _unit = new();
+    private readonly IRpcCommands[] _extensions;
     private readonly List<OpenQuery> _openQueries = [];
     private readonly List<RecordStream> _recordStreams = [];
-    private RequestHeader _header;
-    private (RpcCommand? Command, CommandWork? Run) _command;
+
+    // The name of the current command, its work, and this session or the extension that does it.
+    private ByteString _name;
+    private RpcWork? _run;
+    private object? _owner;
 
     // Null until the client sends a batch.
     private QueryRollout? _rollout;
@@ -42,18 +46,14 @@ internal sealed partial class RpcSession : IClientSession
 
     // The files of the client's last upload or event.
     private ByteString _heldId;
-
-    // The time of the request that is handled.
-    private Instant _now;
     private ByteString _heldToken;
     private bool _isBodyNext;
     private bool _isRejected;
 
-    // The command of `serf once` inherits the connection, and may have fewer rights than its caller.
-    private bool _isForRun;
+    // Null unless an extension has limited the connection to one command.
+    private (RpcCommand Command, string Refusal)? _only;
     private bool _isHandshakeDone;
     private ClientAccess _granted;
-    private bool _isClosed;
     private bool _isLeft;
     private bool _isProcessing;
 
@@ -81,10 +81,12 @@ internal sealed partial class RpcSession : IClientSession
 
     /// <param name="guard">Shared by all sessions of an agent.</param>
     public RpcSession(IClientAgent agent, IRpcOutput output, TokenGuard guard)
+        : base(agent, output)
     {
         _agent = agent;
         _output = output;
         _guard = guard;
+        _extensions = RpcExtensions.Of(this, agent);
     }
 
     /// <summary>
@@ -94,7 +96,7 @@ internal sealed partial class RpcSession : IClientSession
     /// value stays false, because the agent is shutting down.
     /// </summary>
     public bool WantsInput =>
-        !_isClosed && !_isLeft && !_isRunning && !_awaitsEvents && NextDeadline == Instant.Never && _output.HasRoom;
+        !IsClosed && !_isLeft && !_isRunning && !_awaitsEvents && NextDeadline == Instant.Never && _output.HasRoom;
 
     /// <summary>The client waits for results or for the history.</summary>
     public bool AwaitsRecords => _recordStreams.Count > 0;
@@ -120,7 +122,7 @@ internal sealed partial class RpcSession : IClientSession
 
     public void Receive(ReadOnlySpan<byte> bytes, Instant now)
     {
-        if (_isClosed)
+        if (IsClosed)
         {
             return;
         }
@@ -129,7 +131,7 @@ internal sealed partial class RpcSession : IClientSession
         Process(now);
 
         // The input gets this long only if the connection is read while WantsInput is false.
-        if (!_isClosed && _input.Length > 4 * Limits.RpcRequestSizeMax)
+        if (!IsClosed && _input.Length > 4 * Limits.RpcRequestSizeMax)
         {
             Fail("failed to decode request header: too many requests waiting");
         }
@@ -138,7 +140,7 @@ internal sealed partial class RpcSession : IClientSession
     /// <summary>Checks the token whose check was delayed.</summary>
     public void Advance(Instant now)
     {
-        if (_isClosed || now < NextDeadline)
+        if (IsClosed || now < NextDeadline)
         {
             return;
         }
@@ -153,17 +155,16 @@ internal sealed partial class RpcSession : IClientSession
     /// <summary>Ends the session: detaches it from the agent, and frees its memory.</summary>
     public void Closed()
     {
-        if (_isClosed)
+        if (IsClosed)
         {
             return;
         }
 
-        _isClosed = true;
+        MarkClosed();
         _heldToken = default;
         NextDeadline = Instant.Never;
         DetachAll();
         _input.Dispose();
-        _unit.Dispose();
     }
 
     private void Process(Instant now)
@@ -175,7 +176,7 @@ internal sealed partial class RpcSession : IClientSession
         }
 
         _isProcessing = true;
-        _now = now;
+        Now = now;
         if (_isCommandHeld && WantsInput)
         {
             _isCommandHeld = false;
@@ -195,7 +196,7 @@ internal sealed partial class RpcSession : IClientSession
         }
 
         _isProcessing = false;
-        if (!_isClosed)
+        if (!IsClosed)
         {
             _input.Forget();
         }
@@ -203,7 +204,7 @@ internal sealed partial class RpcSession : IClientSession
 
     private bool TryTakeObject(out ReadOnlySpan<byte> value)
     {
-        RpcCommand? command = IsGreeted && _requestSize > 0 ? _command.Command : null;
+        RpcCommand? command = IsGreeted && _requestSize > 0 ? Command : null;
         int limit = IsGreeted ? RpcCommands.RequestSizeMaxOf(command) : EarlyRequestSizeMax;
         ReadStatus status = _input.Take(limit - _requestSize, out value);
         _requestSize += value.Length;
@@ -217,21 +218,22 @@ internal sealed partial class RpcSession : IClientSession
 
     private void TakeHeader(ReadOnlySpan<byte> value)
     {
-        ReadStatus status = WireCodec.Read(value, out _header);
+        ReadStatus status = WireCodec.Read(value, out RequestHeader header);
         if (status != ReadStatus.Ok)
         {
             FailDecoding(status);
             return;
         }
 
-        _command = _commands.GetValueOrDefault(_header.Command);
-        if (IsForReload && _command.Command != RpcCommands.Handshake
-            && _command.Command != RpcCommands.Reload)
+        _name = header.Command;
+        Sequence = header.Sequence;
+        FindCommand();
+        if (IsForReload && Command != RpcCommands.Handshake && Command != RpcCommands.Reload)
         {
-            _command = default;
+            Command = null;
         }
 
-        RpcCommand? command = _command.Command;
+        RpcCommand? command = Command;
         if (command != RpcCommands.Handshake && command != RpcCommands.Ready)
         {
             ReportUse();
@@ -258,13 +260,13 @@ internal sealed partial class RpcSession : IClientSession
         else if (command is null)
         {
             Reply(RpcNames.UnsupportedCommand);
-            Fail("Failed to evaluate request: command '" + _header.Command + "' not recognized");
+            Fail("Failed to evaluate request: command '" + _name + "' not recognized");
             return;
         }
-        else if (_isForRun && command != RpcCommands.OnceRun)
+        else if (_only is { } only && command != only.Command)
         {
             _isRejected = true;
-            Reject("this connection belongs to the command of a once call");
+            Reject(only.Refusal);
         }
         else if (Access == ClientAccess.ReadOnly && !command.IsReadOnly)
         {
@@ -281,6 +283,17 @@ internal sealed partial class RpcSession : IClientSession
         }
     }
 
+    private void FindCommand()
+    {
+        _owner = this;
+        (Command, _run) = _commands.GetValueOrDefault(_name);
+        for (int index = 0; Command is null && index < _extensions.Length; index++)
+        {
+            _owner = _extensions[index];
+            (Command, _run) = _extensions[index].Table.GetValueOrDefault(_name);
+        }
+    }
+
     private void ReportUse()
     {
         FirstUse?.Invoke();
@@ -291,7 +304,7 @@ internal sealed partial class RpcSession : IClientSession
     {
         _isBodyNext = false;
         _requestSize = 0;
-        ReadStatus status = _isRejected ? ReadStatus.Ok : _command.Run!(this, body);
+        ReadStatus status = _isRejected ? ReadStatus.Ok : _run!(_owner!, body);
         if (status != ReadStatus.Ok)
         {
             FailBody(status);
@@ -309,10 +322,10 @@ internal sealed partial class RpcSession : IClientSession
     private void Authenticate(ByteString token)
     {
         // A client with full access has nothing to guess.
-        Instant admission = Access == ClientAccess.Full ? _now : _guard.Admission(_now);
-        if (admission <= _now)
+        Instant admission = Access == ClientAccess.Full ? Now : _guard.Admission(Now);
+        if (admission <= Now)
         {
-            Compare(token, _now);
+            Compare(token, Now);
             return;
         }
 
@@ -337,32 +350,19 @@ internal sealed partial class RpcSession : IClientSession
     {
         _agent.Log.Write(
             LogLevel.Warn,
-            $"agent.ipc: Refused '{_header.Command}' from {_output.ClientText}: the token is read-only");
+            $"agent.ipc: Refused '{_name}' from {_output.ClientText}: the token is read-only");
         Reject(RpcNames.ReadOnlyToken);
     }
 
-    // Existing clients expect the command's body after any error that they do not know.
-    private void Reject(string error)
-    {
-        if (_command.Command?.Response == RpcResponseForm.Body)
-        {
-            Reply(error, default(EmptyReply));
-        }
-        else
-        {
-            Reply(error);
-        }
-    }
+    public override void AllowOnly(RpcCommand command, string refusal) => _only = (command, refusal);
 
-    /// <summary>Begins an asynchronous command. Later commands wait for it.</summary>
-    /// <param name="reply">Called with the error and the number. Without it, the reply has no body.</param>
-    private CallCompleted Begin(Action<string?, int>? reply = null)
+    public override CallCompleted Begin(Action<string?, int>? reply = null)
     {
         _isRunning = true;
         return (error, count, now) =>
         {
             // The client may have disconnected in the meantime.
-            if (!_isClosed)
+            if (!IsClosed)
             {
                 _isRunning = false;
                 reply ??= (error, _) => Reply(error);
@@ -372,53 +372,12 @@ internal sealed partial class RpcSession : IClientSession
         };
     }
 
-    /// <summary>Begins an asynchronous command that has a result of its own type.</summary>
-    private Action<TResult> Begin<TResult>(Action<TResult> reply)
-    {
-        TResult result = default!;
-        CallCompleted onCompleted = Begin((_, _) => reply(result));
-        return value =>
-        {
-            result = value;
-            onCompleted(null, 0, _agent.Clock);
-        };
-    }
-
-    /// <summary>Replies to the current command, without a body.</summary>
-    private void Reply(string? error) => Reply(error, _header.Sequence);
-
-    private void Reply<TBody>(string? error, scoped in TBody body)
-        where TBody : struct, IRecord, allows ref struct => Send(error, _header.Sequence, body);
-
-    private void Reply(string? error, ulong sequence, string? warning = null)
-    {
-        if (!_isClosed)
-        {
-            _unit.Clear();
-            RpcCodec.Write(_unit, new ResponseHeader(error ?? "", sequence) { Warning = warning });
-            _output.Send(_unit.Written, record: false);
-        }
-    }
-
-    /// <summary>Sends a reply with a body, or a record.</summary>
-    private void Send<TBody>(string? error, ulong sequence, scoped in TBody body, bool isRecord = false)
-        where TBody : struct, IRecord, allows ref struct
-    {
-        if (!_isClosed)
-        {
-            _unit.Clear();
-            RpcCodec.Write(_unit, new ResponseHeader(error ?? "", sequence));
-            RpcCodec.Write(_unit, body);
-            _output.Send(_unit.Written, isRecord);
-        }
-    }
-
     private void ReplyOnce(string? error, string? warning = null)
     {
         if (_isReplyDue)
         {
             _isReplyDue = false;
-            Reply(error, _header.Sequence, warning);
+            Reply(error, Sequence, warning);
         }
     }
 
@@ -451,7 +410,7 @@ internal sealed partial class RpcSession : IClientSession
         _agent.Log.Write(LogLevel.Err, "agent.ipc: " + reason);
 
         // The line may have gone to this client's own monitor, which may have ended the session.
-        if (!_isClosed)
+        if (!IsClosed)
         {
             Closed();
             _output.Close();
@@ -464,11 +423,4 @@ internal sealed partial class RpcSession : IClientSession
         ReadStatus.NeedMore => "unexpected end of value",
         _ => "unexpected kind of value",
     };
-
-    private readonly struct EmptyReply : IRecord
-    {
-        void IRecord.Visit<TFields>(ref TFields fields)
-        {
-        }
-    }
 }

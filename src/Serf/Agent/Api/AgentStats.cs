@@ -8,11 +8,11 @@ using Serf.Agent.Handlers;
 using Serf.Agent.Lifecycle;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Rpc;
 using Serf.Host;
 using Serf.Linux.Interop;
 using Serf.Linux.Portable;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 using Section = System.Collections.Generic.KeyValuePair<string, Serf.Wire.Messages.Tags>;
 

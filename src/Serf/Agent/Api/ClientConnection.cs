@@ -1,5 +1,6 @@
 using System;
 using System.Net.Sockets;
+using Serf.Cluster.Rpc;
 using Serf.Host;
 using Serf.Primitives;
 using Serf.Rpc.Server;

@@ -43,11 +43,7 @@ internal sealed class ProgramApi(
     void IClientAgent.HoldTags(CallCompleted onCompleted, RpcSession holder, Tags parts) =>
         tags.Hold(holder, parts, MonotonicClock.Now, onCompleted);
 
-    public override void ReleaseHeld(RpcSession holder)
-    {
-        tags.Release(holder);
-        base.ReleaseHeld(holder);
-    }
+    void IClientAgent.ReleaseTags(RpcSession holder) => tags.Release(holder);
 
     void IClientAgent.Invite(InviteRequest request, Action<string?, InviteReply> onCompleted) =>
         program.Invites!.Change(request, onCompleted);

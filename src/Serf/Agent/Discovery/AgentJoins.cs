@@ -5,6 +5,7 @@ using Serf.Agent.Lifecycle;
 using Serf.Agent.Logging;
 using Serf.Cluster;
 using Serf.Cluster.Members;
+using Serf.Cluster.Rpc;
 using Serf.Host;
 using Serf.Hosts;
 using Serf.Net.Dns;
@@ -12,7 +13,6 @@ using Serf.Net.Mdns;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Agent.Discovery;
 

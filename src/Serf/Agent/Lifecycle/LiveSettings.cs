@@ -7,6 +7,7 @@ using Serf.Cluster.Signing;
 using Serf.Formats.Json;
 using Serf.Hosts;
 using Serf.Jobs.Agent;
+using Serf.Jobs.Rpc;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Crypto;

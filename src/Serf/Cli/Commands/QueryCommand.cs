@@ -7,6 +7,7 @@ using Serf.Cli.Results;
 using Serf.Cli.Signing;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
+using Serf.Cluster.Rpc;
 using Serf.Deploys.Cli.Rollouts;
 using Serf.Formats.Json;
 using Serf.Formats.Results;

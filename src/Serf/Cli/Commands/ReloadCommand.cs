@@ -1,6 +1,7 @@
 using System;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
+using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;

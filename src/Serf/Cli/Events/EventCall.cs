@@ -6,6 +6,7 @@ using Serf.Cli.Formatting;
 using Serf.Cli.Results;
 using Serf.Cli.Signing;
 using Serf.Cluster;
+using Serf.Cluster.Rpc;
 using Serf.Linux.Interop;
 using Serf.Linux.Portable;
 using Serf.Primitives;

@@ -8,6 +8,7 @@ using Serf.Cli.Parsing;
 using Serf.Cli.Results;
 using Serf.Cli.Signing;
 using Serf.Cluster.Results;
+using Serf.Cluster.Rpc;
 using Serf.Formats.Json;
 using Serf.Linux.Runtime;
 using Serf.Primitives.Text;

@@ -1,5 +1,6 @@
 using Serf.Cli.Client;
 using Serf.Cluster.Results;
+using Serf.Cluster.Rpc;
 using Serf.Formats.Json;
 using Serf.Rpc.Protocol;
 

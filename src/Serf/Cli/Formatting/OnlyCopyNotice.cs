@@ -1,4 +1,4 @@
-using Serf.Rpc.Protocol;
+using Serf.Cluster.Rpc;
 
 namespace Serf.Cli.Formatting;
 

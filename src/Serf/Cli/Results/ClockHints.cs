@@ -2,9 +2,9 @@ using System.Linq;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cluster.Results;
+using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 
 namespace Serf.Cli.Results;

@@ -12,6 +12,7 @@ using Serf.Cluster.Files;
 using Serf.Cluster.History;
 using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
+using Serf.Cluster.Rpc;
 using Serf.Cluster.Signing;
 using Serf.Deploys;
 using Serf.Jobs;

@@ -2,10 +2,10 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cli.Client;
+using Serf.Cluster.Rpc;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 
 namespace Serf.Cli.Signing;

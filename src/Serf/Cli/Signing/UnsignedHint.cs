@@ -1,4 +1,5 @@
 using Serf.Cli.Formatting;
+using Serf.Cluster.Rpc;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Signing;

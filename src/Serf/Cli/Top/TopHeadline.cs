@@ -2,9 +2,9 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
 using Serf.Cli.Formatting;
+using Serf.Cluster.Rpc;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Top;
 

@@ -1,7 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Health;
+using Serf.Cluster.Rpc;
 using Serf.Deploys.Kept;
+using Serf.Jobs.Rpc;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;

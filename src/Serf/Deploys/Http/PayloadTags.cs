@@ -58,7 +58,7 @@ internal sealed class PayloadTags(IClientAgent agent, HttpCaller caller)
 
         // The tag of a deploy shows a label.
         ByteString name = ByteString.Copy(key.Span[_prefix.Length..]);
-        if (agent.IsDeploy(name))
+        if (agent.Deploys?.Kept.Table.Find(name)?.IsDeploy == true)
         {
             return false;
         }

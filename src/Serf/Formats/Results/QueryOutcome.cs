@@ -1,5 +1,5 @@
 using Serf.Cluster.Results;
-using Serf.Rpc.Protocol;
+using Serf.Cluster.Rpc;
 
 namespace Serf.Formats.Results;
 

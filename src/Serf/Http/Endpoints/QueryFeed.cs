@@ -2,10 +2,10 @@ using System;
 using System.Collections.Generic;
 using System.Text.Unicode;
 using Serf.Cluster.Queries;
+using Serf.Cluster.Rpc;
 using Serf.Formats.Json;
 using Serf.Formats.Results;
 using Serf.Primitives;
-using Serf.Rpc.Protocol;
 using Serf.Rpc.Server;
 
 namespace Serf.Http.Endpoints;

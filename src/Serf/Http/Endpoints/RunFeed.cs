@@ -7,6 +7,7 @@ using Serf.Cluster.Files;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
+using Serf.Cluster.Rpc;
 using Serf.Cluster.Signing;
 using Serf.Formats.Json;
 using Serf.Http.Metrics;

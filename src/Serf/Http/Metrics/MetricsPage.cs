@@ -6,6 +6,7 @@ using Serf.Agent.Api;
 using Serf.Agent.Telemetry;
 using Serf.Cluster.Health;
 using Serf.Cluster.Members;
+using Serf.Cluster.Rpc;
 using Serf.Deploys.Http;
 using Serf.Jobs.Http;
 using Serf.Jobs.WorkQueue;

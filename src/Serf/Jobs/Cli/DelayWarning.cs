@@ -1,4 +1,5 @@
 using Serf.Cli;
+using Serf.Cluster.Rpc;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 

@@ -5,6 +5,7 @@ using Serf.Cli.Events;
 using Serf.Cli.Parsing;
 using Serf.Cluster;
 using Serf.Cluster.Marks;
+using Serf.Cluster.Rpc;
 using Serf.Formats.Json;
 using Serf.Primitives;
 using Serf.Primitives.Text;

@@ -2,8 +2,8 @@ using Serf.Cli;
 using Serf.Cli.Formatting;
 using Serf.Cli.Lines;
 using Serf.Formats.Json;
+using Serf.Jobs.Rpc;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Jobs.Cli;
 

@@ -4,6 +4,7 @@ using System.Threading;
 using Serf.Cli.Client;
 using Serf.Cli.Lines;
 using Serf.Cluster.Results;
+using Serf.Jobs.Rpc;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 

@@ -6,8 +6,10 @@ using Serf.Cli;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Signing;
+using Serf.Cluster.Rpc;
 using Serf.Formats.Json;
 using Serf.Jobs.Formats;
+using Serf.Jobs.Rpc;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -62,14 +64,14 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
 
     public int Cancel(string id)
     {
-        QueueChange change = client.Change(RpcCommands.CancelJob, new NamedJob(id));
+        QueueChange change = client.Change(RpcJobCommands.CancelJob, new NamedJob(id));
         return Report($"Job {id} is cancelled{RunsOf(change)}", change);
     }
 
     public int Create(ByteString name) =>
-        Report($"Queue '{name}' exists", client.Change(RpcCommands.CreateQueue, new QueueRequest(name)));
+        Report($"Queue '{name}' exists", client.Change(RpcJobCommands.CreateQueue, new QueueRequest(name)));
 
-    /// <inheritdoc cref="Rpc.Server.QueueOperations.Clear" path="/param"/>
+    /// <inheritdoc cref="Serf.Jobs.Rpc.QueueOperations.Clear" path="/param"/>
     public int Clear(ByteString name, string state)
     {
         if (state == RpcJob.Delayed)
@@ -77,7 +79,7 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
             AgentCheck.Require(client, "-state=delayed");
         }
 
-        QueueChange change = client.Change(RpcCommands.ClearQueue, new QueueRequest(name) { State = state });
+        QueueChange change = client.Change(RpcJobCommands.ClearQueue, new QueueRequest(name) { State = state });
         string text = $"Cancelled {ClearedOf(change, state)} in '{name}'";
         if (change.KeptDelayedCount + change.KeptRunningCount + change.KeptFailedCount > 0)
         {
@@ -91,7 +93,7 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
 
     public int ClearFailed(ByteString name)
     {
-        QueueChange change = client.Change(RpcCommands.ClearFailedJobs, new QueueRequest(name));
+        QueueChange change = client.Change(RpcJobCommands.ClearFailedJobs, new QueueRequest(name));
         string text = $"Discarded {QueueText.Count(change.Count)} that had failed in '{name}'";
         if (change.KeptFailedCount > 0)
         {
@@ -104,20 +106,20 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
 
     public int Delete(ByteString name)
     {
-        QueueChange change = client.Change(RpcCommands.DeleteQueue, new QueueRequest(name));
+        QueueChange change = client.Change(RpcJobCommands.DeleteQueue, new QueueRequest(name));
         string jobs = QueueText.Count(change.Count);
         jobs += change.DelayedCount > 0 ? $" ({change.DelayedCount} delayed)" : "";
         return Report($"Queue '{name}' is deleted, with {jobs}{RunsOf(change)}", change);
     }
 
-    public int Resume() => ReportNode(client.Change(RpcCommands.Resume), client.Queues(), null);
+    public int Resume() => ReportNode(client.Change(RpcJobCommands.Resume), client.Queues(), null);
 
     /// <param name="starts">False if the node must be draining already.</param>
     /// <param name="timeout">How long to wait until the node is idle; null for not at all.</param>
     public int Drain(bool starts, TimeSpan? timeout, TimeSpan interval)
     {
         long end = Environment.TickCount64 + (long)(timeout ?? default).TotalMilliseconds;
-        QueueChange change = starts ? client.Change(RpcCommands.Drain) : new QueueChange(0);
+        QueueChange change = starts ? client.Change(RpcJobCommands.Drain) : new QueueChange(0);
         QueueList list = client.Queues();
         while (list is { IsDraining: true, HeldCount: > 0 } && Environment.TickCount64 < end)
         {

@@ -6,10 +6,11 @@ using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cli.Signing;
 using Serf.Cluster;
+using Serf.Cluster.Rpc;
+using Serf.Jobs.Rpc;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 
 namespace Serf.Jobs.Cli;

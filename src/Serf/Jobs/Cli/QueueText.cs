@@ -5,9 +5,9 @@ using Serf.Cli.Formatting;
 using Serf.Cli.Top;
 using Serf.Formats.Json;
 using Serf.Jobs.Handlers;
+using Serf.Jobs.Rpc;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Jobs.Cli;
 

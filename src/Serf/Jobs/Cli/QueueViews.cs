@@ -4,12 +4,13 @@ using System.Linq;
 using Serf.Cli;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
+using Serf.Cluster.Rpc;
 using Serf.Formats.Json;
 using Serf.Jobs.Formats;
+using Serf.Jobs.Rpc;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Jobs.Cli;
 

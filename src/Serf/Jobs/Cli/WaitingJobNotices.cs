@@ -3,9 +3,9 @@ using Serf.Cli;
 using Serf.Cli.Client;
 using Serf.Cluster.Results;
 using Serf.Jobs.Formats;
+using Serf.Jobs.Rpc;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Jobs.Cli;
 

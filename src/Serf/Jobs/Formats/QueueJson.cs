@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Text.Unicode;
 using Serf.Formats.Json;
 using Serf.Jobs.Handlers;
+using Serf.Jobs.Rpc;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;

@@ -2,14 +2,15 @@ using System;
 using System.Collections.Generic;
 using System.Text;
 using Serf.Cluster;
+using Serf.Cluster.Rpc;
 using Serf.Cluster.Signing;
 using Serf.Formats.Json;
 using Serf.Http;
 using Serf.Http.Endpoints;
 using Serf.Jobs.Formats;
+using Serf.Jobs.Rpc;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
-using Serf.Rpc.Protocol;
 using Serf.Rpc.Server;
 
 namespace Serf.Jobs.Http;
@@ -141,10 +142,24 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
     private HttpError? SkipHandler(HttpRequest request)
     {
         string command = request.Parameters.Take("command").ToString();
-        return request.Parameters.Rest() ?? ControlEndpoints.Missing(command.Length == 0, "command") ?? Change(
-            request,
-            (queues, done) => queues.SkipHandler(command, done),
-            static (json, result) => QueueJson.Skipped(json, result.Change.Count, result.Names));
+        if ((request.Parameters.Rest() ?? ControlEndpoints.Missing(command.Length == 0, "command")) is { } mistake)
+        {
+            return mistake;
+        }
+
+        request.Hold();
+        AgentOperations.SkipHandler(agent, command, result =>
+        {
+            if (ErrorOf(result.Refusal) is { } error)
+            {
+                request.Session.Reject(error);
+                return;
+            }
+
+            JsonWriter json = new JsonWriter().BeginObject();
+            request.Reply(QueueJson.Skipped(json, result.Reply.Count, result.Reply.Names ?? []).EndObject());
+        });
+        return null;
     }
 
     /// <param name="ids">Those in the body, one on each line; null without a body.</param>

@@ -7,9 +7,9 @@ using Serf.Cli.Parsing;
 using Serf.Cluster.History;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
+using Serf.Once.Rpc;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Once.Cli;
 
@@ -155,7 +155,7 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
             return status;
         }
 
-        if (reply.Outcome == RpcNames.Won)
+        if (reply.Outcome == OnceReply.Won)
         {
             using OnceReporter reporter =
                 new(client, () => Connect(context, "Error: ", PollTimeout), request, reply.Ticket ?? "");
@@ -166,10 +166,10 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
         return reply.Outcome switch
         {
             // Cron sends a mail for any output.
-            RpcNames.Taken when !context.IsTerminal => Taken,
-            RpcNames.Taken => Fail(
+            OnceReply.Taken when !context.IsTerminal => Taken,
+            OnceReply.Taken => Fail(
                 context, Taken, $"{request.Key} is taken by {reply.Detail}\nTo run it again: {RepeatCommand(request)}"),
-            RpcNames.Busy => Fail(context, Taken, $"{request.Key} is skipped: {reply.Detail}"),
+            OnceReply.Busy => Fail(context, Taken, $"{request.Key} is skipped: {reply.Detail}"),
             _ => Fail(context, NoMajority, $"Error: no majority for {request.Key}: {reply.Detail}"),
         };
     }
@@ -227,7 +227,7 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
         {
             using RpcClient client = Connect(context, "Error: ", PollTimeout);
             client.Call(
-                RpcCommands.OnceRun,
+                RpcOnceCommands.OnceRun,
                 new OnceRunRequest(call.Key, call.NameSize, call.Keep, "", OnceRunRequest.Due, "")
                 {
                     Period = call.Period,

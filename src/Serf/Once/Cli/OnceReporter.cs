@@ -3,8 +3,8 @@ using System.Diagnostics;
 using System.Threading;
 using Serf.Cli.Client;
 using Serf.Linux.Interop;
+using Serf.Once.Rpc;
 using Serf.Primitives;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Once.Cli;
 
@@ -79,7 +79,7 @@ internal sealed class OnceReporter : IDisposable
     {
         try
         {
-            (_client ??= _connect()).Call(RpcCommands.OnceRun, request);
+            (_client ??= _connect()).Call(RpcOnceCommands.OnceRun, request);
             return true;
         }
         catch (Exception exception) when (exception is SerfException or RpcClientException)

@@ -7,6 +7,7 @@ using Serf.Cli;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
+using Serf.Cluster.Rpc;
 using Serf.Formats.Json;
 using Serf.Hosts;
 using Serf.Net.Connections;

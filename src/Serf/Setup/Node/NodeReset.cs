@@ -8,12 +8,12 @@ using Serf.Cli;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Jobs.Cli;
+using Serf.Jobs.Rpc;
 using Serf.Jobs.WorkQueue;
 using Serf.Linux.Interop;
 using Serf.Linux.Portable;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 using Serf.Setup.Service;
 using static Serf.Setup.Service.ServiceFiles;
 

@@ -3,9 +3,11 @@ using System.Linq;
 using System.Text;
 using System.Text.Json.Nodes;
 using Serf.Cluster.Results;
+using Serf.Cluster.Rpc;
 using Serf.Cluster.Signing;
 using Serf.Core.Tests.Rpc;
 using Serf.Http;
+using Serf.Jobs.Rpc;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Rpc.Server;
@@ -60,27 +62,27 @@ internal sealed class PortClient(HttpFixture bed, bool isHttp)
 
     private Forms FormsOf(string action, string text, ByteString name) => action switch
     {
-        "queues" => new("GET /v1/queues", Rpc(RpcCommands.Queues), reply => Read<QueueList>(reply).NotReadyReason),
-        "jobs" => new($"GET /v1/queues/{text}/jobs", Rpc(RpcCommands.Jobs, new(name, "", 0, "", false)), Outdated),
-        "show" => new($"GET /v1/jobs/{text}", Rpc(RpcCommands.Jobs, new(default, "", 0, text, false)), Outdated),
-        "retry" => new($"POST /v1/jobs/{text}/retry", Rpc(RpcCommands.RetryJobs, new([new(text)])), Unconfirmed),
+        "queues" => new("GET /v1/queues", Rpc(RpcJobCommands.Queues), reply => Read<QueueList>(reply).NotReadyReason),
+        "jobs" => new($"GET /v1/queues/{text}/jobs", Rpc(RpcJobCommands.Jobs, new(name, "", 0, "", false)), Outdated),
+        "show" => new($"GET /v1/jobs/{text}", Rpc(RpcJobCommands.Jobs, new(default, "", 0, text, false)), Outdated),
+        "retry" => new($"POST /v1/jobs/{text}/retry", Rpc(RpcJobCommands.RetryJobs, new([new(text)])), Unconfirmed),
         "signed-retry" => new(
             $"POST /v1/jobs/{text}/retry?signature={new string('0', 2 * Signature.Size)}",
-            Rpc(RpcCommands.RetryJobs, new([new(text, new byte[Signature.Size])])),
+            Rpc(RpcJobCommands.RetryJobs, new([new(text, new byte[Signature.Size])])),
             Unconfirmed),
         "retry-failed" => new(
             $"POST /v1/queues/{text}/retry",
-            Rpc(RpcCommands.RetryJobs, new(bed.Agent.Queues
+            Rpc(RpcJobCommands.RetryJobs, new(bed.Agent.Queues
                 .List(name, RpcJob.PhaseOf("failed"), int.MaxValue).ConvertAll(job => new NamedJob($"{job.Id}")))),
             Unconfirmed),
-        "cancel" => new($"POST /v1/jobs/{text}/cancel", Rpc(RpcCommands.CancelJob, new(text)), Unconfirmed),
-        "create" => new($"POST /v1/queues/{text}/create", Rpc(RpcCommands.CreateQueue, new(name)), Unconfirmed),
-        "clear" => new($"POST /v1/queues/{text}/clear", Rpc(RpcCommands.ClearQueue, new(name)), Unconfirmed),
+        "cancel" => new($"POST /v1/jobs/{text}/cancel", Rpc(RpcJobCommands.CancelJob, new(text)), Unconfirmed),
+        "create" => new($"POST /v1/queues/{text}/create", Rpc(RpcJobCommands.CreateQueue, new(name)), Unconfirmed),
+        "clear" => new($"POST /v1/queues/{text}/clear", Rpc(RpcJobCommands.ClearQueue, new(name)), Unconfirmed),
         "clear-failed" => new(
-            $"POST /v1/queues/{text}/clear-failed", Rpc(RpcCommands.ClearFailedJobs, new(name)), Unconfirmed),
-        "delete" => new($"POST /v1/queues/{text}/delete", Rpc(RpcCommands.DeleteQueue, new(name)), Unconfirmed),
-        "drain" => new("POST /v1/drain", Rpc(RpcCommands.Drain), Unconfirmed),
-        "resume" => new("POST /v1/resume", Rpc(RpcCommands.Resume), Unconfirmed),
+            $"POST /v1/queues/{text}/clear-failed", Rpc(RpcJobCommands.ClearFailedJobs, new(name)), Unconfirmed),
+        "delete" => new($"POST /v1/queues/{text}/delete", Rpc(RpcJobCommands.DeleteQueue, new(name)), Unconfirmed),
+        "drain" => new("POST /v1/drain", Rpc(RpcJobCommands.Drain), Unconfirmed),
+        "resume" => new("POST /v1/resume", Rpc(RpcJobCommands.Resume), Unconfirmed),
         "skip" => new($"POST /v1/handlers/skip?command={text}", Rpc(RpcCommands.SkipHandler, new(text))),
         "event" => new($"POST /v1/event/{text}", Rpc(RpcCommands.Publish, new(name, null, true))),
         "query" => new($"POST /v1/query/{text}", Rpc(RpcCommands.Query, Query(text))),

@@ -2,12 +2,13 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Members;
+using Serf.Cluster.Rpc;
 using Serf.Cluster.Signing;
 using Serf.Core.Tests.Rpc;
+using Serf.Fixtures;
+using Serf.Jobs.Rpc;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
-using Serf.Rpc.Protocol;
-using Serf.Rpc.Server;
 using Serf.Tests.Http;
 using Xunit;
 

@@ -6,12 +6,12 @@ using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
+using Serf.Cluster.Rpc;
 using Serf.Deploys.Cli.Rollouts;
 using Serf.Deploys.Kept;
 using Serf.Formats.Json;
 using Serf.Primitives.Text;
 using Serf.Rollouts;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Deploys.Cli.Kept;
 

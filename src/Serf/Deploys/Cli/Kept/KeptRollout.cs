@@ -12,6 +12,7 @@ using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Marks;
 using Serf.Cluster.Results;
+using Serf.Cluster.Rpc;
 using Serf.Deploys.Cli.Rollouts;
 using Serf.Deploys.Cli.Run;
 using Serf.Deploys.Kept;

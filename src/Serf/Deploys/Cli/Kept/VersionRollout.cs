@@ -8,6 +8,7 @@ using Serf.Cli.Results;
 using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.Marks;
+using Serf.Cluster.Rpc;
 using Serf.Deploys.Cli.Rollouts;
 using Serf.Deploys.Cli.Run;
 using Serf.Primitives;

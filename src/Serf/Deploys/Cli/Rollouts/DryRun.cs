@@ -9,6 +9,7 @@ using Serf.Cli.Signing;
 using Serf.Cluster.Files;
 using Serf.Cluster.Marks;
 using Serf.Cluster.Results;
+using Serf.Cluster.Rpc;
 using Serf.Formats.Json;
 using Serf.Jobs;
 using Serf.Primitives;

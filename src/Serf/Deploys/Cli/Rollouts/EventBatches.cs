@@ -11,6 +11,7 @@ using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Marks;
 using Serf.Cluster.Results;
+using Serf.Cluster.Rpc;
 using Serf.Deploys.Cli.Run;
 using Serf.Jobs.Cli;
 using Serf.Primitives;

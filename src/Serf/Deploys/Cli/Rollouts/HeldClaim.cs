@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
+using Serf.Deploys.Rpc;
 using Serf.Deploys.Turns;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Deploys.Cli.Rollouts;
 

@@ -4,6 +4,7 @@ using Serf.Cli;
 using Serf.Cli.Client;
 using Serf.Cli.Signing;
 using Serf.Cluster.Results;
+using Serf.Cluster.Rpc;
 using Serf.Formats.Json;
 using Serf.Primitives;
 using Serf.Primitives.Text;

@@ -8,9 +8,9 @@ using Serf.Cli.Results;
 using Serf.Cli.Signing;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
+using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Rollouts;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Deploys.Cli.Rollouts;
 

@@ -14,6 +14,7 @@ using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
+using Serf.Cluster.Rpc;
 using Serf.Coordinates;
 using Serf.Host;
 using Serf.Jobs.WorkQueue;

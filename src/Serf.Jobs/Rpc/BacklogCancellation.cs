@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Jobs.WorkQueue;
 
-namespace Serf.Rpc.Server;
+namespace Serf.Jobs.Rpc;
 
 /// <summary>
 /// Cancels any number of jobs, in batches that the members confirm one by one. All at once would block the
@@ -11,7 +11,7 @@ namespace Serf.Rpc.Server;
 /// </summary>
 /// <param name="phase">A job that has left it by its turn is left alone.</param>
 /// <param name="missing">Null, or why the list may lack jobs.</param>
-internal sealed class BacklogCancellation(IClientAgent agent, List<EventId> ids, JobPhase phase, string? missing)
+internal sealed class BacklogCancellation(IJobsHost agent, List<EventId> ids, JobPhase phase, string? missing)
 {
     public const int BatchCountMax = 4096;
 

@@ -4,20 +4,28 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Results;
-using Serf.Jobs;
+using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
-namespace Serf.Rpc.Server;
+namespace Serf.Jobs.Rpc;
 
 /// <summary>The commands with which a client runs jobs (<c>docs/protocol/rpc.md#work</c>).</summary>
-internal sealed partial class RpcSession
+internal sealed partial class WorkSession(RpcConnection connection, IJobsHost agent) : IRpcCommands
 {
     private const string NoSuchRun = "no such run is open";
 
+    private static readonly RpcTable<WorkSession> _table = new()
+    {
+        { RpcJobCommands.Work, static (session, request) => session.Work(request) },
+        { RpcJobCommands.ConfirmJob, static (session, request) => session.ConfirmJob(request.Run) },
+        { RpcJobCommands.FinishJob, static (session, request) => session.FinishJob(request) },
+    };
+
     private WorkStream? _work;
+
+    public RpcTable Table => _table;
 
     private static string? RefusalOf(in WorkRequest request) => request switch
     {
@@ -41,7 +49,7 @@ internal sealed partial class RpcSession
 
     private void Work(WorkRequest request)
     {
-        WorkStream work = new(this, _header.Sequence, request)
+        WorkStream work = new(this, connection, agent, request)
         {
             Confirms = request.Confirms,
             HandlesEvents = request.Events is { Length: > 0 },
@@ -53,7 +61,7 @@ internal sealed partial class RpcSession
             Backoff: request.Backoff);
         string? refusal = AddClient(work, request, options);
         _work = refusal is null ? work : _work;
-        Reply(refusal);
+        connection.Reply(refusal);
     }
 
     private string? AddClient(WorkStream work, WorkRequest request, HandlerOptions options)
@@ -68,33 +76,33 @@ internal sealed partial class RpcSession
             return AddApplication(work, request, options);
         }
 
-        return _agent.JobClients is { } clients
+        return agent.JobClients is { } clients
             ? RefusalOf(request) ?? clients.Add(work, new("one", request.Name), request.Handler ?? "", options)
             : RpcNames.NoJobs + "it has no event store";
     }
 
-    private void ConfirmJob(int run) => Reply(_work?.TryConfirm(run) == true ? "" : NoSuchRun);
+    private void ConfirmJob(int run) => connection.Reply(_work?.TryConfirm(run) == true ? "" : NoSuchRun);
 
     private void FinishJob(FinishJobRequest request)
     {
         if (_work?.IsOpen(request.Run) != true)
         {
             _work?.SetSilent(false);
-            Reply(NoSuchRun);
+            connection.Reply(NoSuchRun);
             return;
         }
 
         TimeSpan[] passed = request.Passed is { Count: > 0 } all ? [.. all.Select(static one => one.Duration)] : [];
         if (_work.Pass(passed, request.Continues) is { } refusal)
         {
-            Reply(refusal);
+            connection.Reply(refusal);
             return;
         }
 
         if (request.Continues)
         {
-            _agent.JobClients!.Finish(request.Run, outcome: null, passed);
-            Reply("");
+            agent.JobClients!.Finish(request.Run, outcome: null, passed);
+            connection.Reply("");
             return;
         }
 
@@ -102,8 +110,8 @@ internal sealed partial class RpcSession
         _work.Forget(request.Run);
         if (request.Run == WorkRecord.GapRun)
         {
-            _agent.Applications!.FinishGap(_work, isHandled: !request.Releases);
-            Reply("");
+            agent.Applications!.FinishGap(_work, isHandled: !request.Releases);
+            connection.Reply("");
             return;
         }
 
@@ -122,11 +130,11 @@ internal sealed partial class RpcSession
         }
 
         output = output[Math.Max(output.Length - Limits.RunOutputSizeMax, 0)..];
-        _agent.JobClients!.Finish(request.Run, outcome with { Output = output }, passed);
-        Reply("");
+        agent.JobClients!.Finish(request.Run, outcome with { Output = output }, passed);
+        connection.Reply("");
     }
 
-    private void StopWork(ulong stream)
+    void IRpcCommands.Stop(ulong stream)
     {
         if (_work is { IsStopping: false } work && work.Sequence == stream)
         {
@@ -135,7 +143,7 @@ internal sealed partial class RpcSession
         }
     }
 
-    private void DetachWork()
+    void IRpcCommands.Closed()
     {
         if (_work is { } work)
         {
@@ -145,9 +153,10 @@ internal sealed partial class RpcSession
     }
 
     private IClientRegistry RegistryOf(WorkStream work) =>
-        work.HandlesEvents ? _agent.Applications! : _agent.JobClients!;
+        work.HandlesEvents ? agent.Applications! : agent.JobClients!;
 
-    private sealed class WorkStream(RpcSession session, ulong sequence, WorkRequest request) : JobClient
+    private sealed class WorkStream(
+        WorkSession session, RpcConnection connection, IJobsHost agent, WorkRequest request) : JobClient
     {
         private readonly List<int> _open = [];
 
@@ -160,13 +169,13 @@ internal sealed partial class RpcSession
         // The events of the open batch that the client has not begun.
         private int _nextCount;
 
-        public ulong Sequence => sequence;
+        public ulong Sequence { get; } = connection.Sequence;
 
         public bool IsStopping { get; set; }
 
         public bool HandlesEvents { get; init; }
 
-        private IJobClients Clients => session._agent.JobClients!;
+        private IJobClients Clients => agent.JobClients!;
 
         public override void Begin(int run, HandlerInvocation invocation, IReadOnlyList<HandlerInvocation> next)
         {
@@ -314,10 +323,10 @@ internal sealed partial class RpcSession
             string client = HandlesEvents
                 ? $"'app{name}'"
                 : $"'client{name}' of the queue {GoText.Quote(request.Name.ToString())}";
-            session._agent.Log.Write(level, $"agent: {client} ({session._output.ClientText}) {text}");
+            agent.Log.Write(level, $"agent: {client} ({connection.ClientText}) {text}");
         }
 
         // Like a reply, it is neither delayed nor dropped. The concurrency bounds the number of unsent ones.
-        private void Send(WorkRecord record) => session.Send("", sequence, record);
+        private void Send(WorkRecord record) => connection.Send("", Sequence, record);
     }
 }

@@ -1,6 +1,6 @@
 using System;
 
-namespace Serf.Rpc.Protocol;
+namespace Serf.Cluster.Rpc;
 
 /// <summary>The warning in the reply to an event that was sent.</summary>
 internal static class SendWarning

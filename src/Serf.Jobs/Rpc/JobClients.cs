@@ -2,10 +2,9 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.Results;
-using Serf.Rpc.Protocol;
+using Serf.Cluster.Rpc;
 
-namespace Serf.Rpc.Server;
+namespace Serf.Jobs.Rpc;
 
 /// <summary>The handlers of an agent that are its clients. On the node thread.</summary>
 internal interface IClientRules
@@ -21,7 +20,8 @@ internal interface IClientRules
 
 /// <summary>Makes each client that runs jobs a persistent <c>one:</c> handler. On the node thread.</summary>
 internal sealed class JobClients(
-    IHostClock clock, SerfNode node, IClientRules settings, IHandlerThread handlers, ClientRuns runs) : IJobClients
+    IHostClock clock, JobsExtension jobs, IClientRules settings, Action<Action<HandlerScheduler>> onHandlerThread,
+    ClientRuns runs) : IJobClients
 {
     // The handler thread looks at each slot in each turn.
     private const int SlotCountMax = 1024;
@@ -32,7 +32,7 @@ internal sealed class JobClients(
 
     public string? Add(JobClient client, EventFilter queue, string name, HandlerOptions options)
     {
-        if (!node.Jobs.SharesWork)
+        if (!jobs.SharesWork)
         {
             return RpcNames.NoJobs + "it needs eager gossip, protocol version 3 and at most 507 bytes of tags";
         }
@@ -60,7 +60,7 @@ internal sealed class JobClients(
         HandlerRule added = new(queue, command, IsWorker: true) { Options = options, Client = client };
         _connected.Add(added);
         settings.SetClientRules([.. settings.ClientRules, added]);
-        if (node.Jobs.Queues.IsQueue(queue.Name))
+        if (jobs.Queues.IsQueue(queue.Name))
         {
             return null;
         }
@@ -69,17 +69,17 @@ internal sealed class JobClients(
         return "there are too many queues";
     }
 
-    public void Confirm(int run) => handlers.Do(_ => runs.Confirm(run));
+    public void Confirm(int run) => onHandlerThread(_ => runs.Confirm(run));
 
     public void Finish(int run, RunOutcome? outcome, TimeSpan[] passed) =>
-        handlers.Do(_ => runs.Finish(run, outcome, passed));
+        onHandlerThread(_ => runs.Finish(run, outcome, passed));
 
     public void SetSilent(JobClient client, bool isSilent)
     {
         _silent.RemoveAll(rule => rule.Client == client);
         _silent.AddRange(_connected.FindAll(rule => isSilent && rule.Client == client));
-        node.Jobs.WorkQueue.SetSilent(_silent.ConvertAll(static rule => rule.Filter.Name), clock.Now);
-        handlers.Do(_ => client.IsSilent = isSilent);
+        jobs.WorkQueue.SetSilent(_silent.ConvertAll(static rule => rule.Filter.Name), clock.Now);
+        onHandlerThread(_ => client.IsSilent = isSilent);
     }
 
     public void Stop(JobClient client) => Stop(client, isGone: false);
@@ -102,6 +102,6 @@ internal sealed class JobClients(
             settings.SetClientRules(others);
         }
 
-        handlers.Do(_ => runs.Stop(client, isGone));
+        onHandlerThread(_ => runs.Stop(client, isGone));
     }
 }

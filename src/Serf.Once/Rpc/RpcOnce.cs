@@ -1,10 +1,9 @@
 using System;
 using System.Globalization;
-using Serf.Once;
 using Serf.Primitives;
 using Serf.Wire.Codec;
 
-namespace Serf.Rpc.Protocol;
+namespace Serf.Once.Rpc;
 
 /// <summary>Body of <c>once</c>. The fields are those of <see cref="OnceParameters"/>.</summary>
 internal record struct OnceRequest(ByteString Key, int VoterCountMin, TimeSpan Keep, TimeSpan Timeout) : IRecord
@@ -42,6 +41,12 @@ internal record struct OnceRequest(ByteString Key, int VoterCountMin, TimeSpan K
 /// <param name="Ticket">For <c>once-run</c>; empty unless the call has won and reports its run.</param>
 internal record struct OnceReply(string Outcome, string Detail, string Ticket = "") : IRecord
 {
+    /// <summary>The values of <see cref="Outcome"/>.</summary>
+    public const string Won = "won";
+    public const string Taken = "taken";
+    public const string Busy = "busy";
+    public const string NoMajority = "no-majority";
+
     internal static string TextOf(OnceTicket? ticket) =>
         ticket is { } known ? $"{known.Call:x16}{known.Instance:x2}" : "";
 

@@ -3,26 +3,22 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Members;
+using Serf.Cluster.Rpc;
 using Serf.Cluster.Signing;
-using Serf.Jobs;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
-namespace Serf.Rpc.Server;
+namespace Serf.Jobs.Rpc;
 
 /// <summary>
 /// What clients of both ports do with queues and jobs. A change is validated, made, audited and confirmed here, and
 /// the port only encodes its result.
 /// </summary>
 /// <param name="client">Follows the word "requested" in the audit.</param>
-internal sealed class QueueOperations(IClientAgent agent, string client)
+internal sealed class QueueOperations(IJobsHost agent, string client)
 {
-    // A handler for all events can have any number of names in its backlog.
-    private const int SkippedNameCountMax = 100;
-
     // A cancel reaches a member that returns before the job's time. So a failed server need not keep an application
     // from moving tomorrow's reminders.
     private static readonly TimeSpan _returnTime = TimeSpan.FromHours(1);
@@ -82,7 +78,7 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
             HashSet<string> names = [];
             List<string> queues = retried.ConvertAll(static job => $"{job.Event.Name}").FindAll(names.Add);
             string jobs = retried is [{ } only] ? $"job {only.Id}, " : $"{retried.Count} jobs, ";
-            Audit(RpcCommands.RetryJobs, string.Join(", ", queues), jobs);
+            Audit(RpcJobCommands.RetryJobs, string.Join(", ", queues), jobs);
         }
 
         Conclude(new(first, new(retried.Count)), onCompleted);
@@ -133,7 +129,7 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
     }
 
     /// <summary>
-    /// As <see cref="IClientAgent.Publish"/>. Only a job can have a key, so one for a name without any handler creates
+    /// As <see cref="IClientHost.Publish"/>. Only a job can have a key, so one for a name without any handler creates
     /// the queue.
     /// </summary>
     public void Publish(EventRequest request, Action<EventReceipt, EventRejection?> sent)
@@ -189,7 +185,7 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
             return;
         }
 
-        Audit(RpcCommands.DeleteQueue, name.ToString(), count > 0 ? $"jobs cancelled: {count}, " : "");
+        Audit(RpcJobCommands.DeleteQueue, name.ToString(), count > 0 ? $"jobs cancelled: {count}, " : "");
         QueueChange change = new(count, string.Join(", ", running)) { DelayedCount = delayedCount };
         Conclude(new(null, change), onCompleted, RemovalScope.Jobs);
     }
@@ -221,7 +217,7 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
             List<EventId> waiting = state == RpcJob.Delayed ? [] : Jobs.ListWaiting(name);
             List<EventId> delayed = state == JobPhase.Waiting.Label() ? [] : Jobs.ListDelayedIds(name);
             BacklogCancellation backlog = new(agent, [.. waiting, .. delayed], JobPhase.Waiting, missing);
-            backlog.Run(() => ConcludeClear(RpcCommands.ClearQueue, name, backlog, onCompleted));
+            backlog.Run(() => ConcludeClear(RpcJobCommands.ClearQueue, name, backlog, onCompleted));
         }
     }
 
@@ -242,7 +238,7 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
         }
 
         BacklogCancellation backlog = new(agent, FailedIds(name, only), JobPhase.Failed, missing: null);
-        backlog.Run(() => ConcludeClear(RpcCommands.ClearFailedJobs, name, backlog, onCompleted));
+        backlog.Run(() => ConcludeClear(RpcJobCommands.ClearFailedJobs, name, backlog, onCompleted));
     }
 
     /// <summary>Concerns only this node, so it is complete even before the node has joined.</summary>
@@ -251,34 +247,11 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
         if (Jobs.IsDraining != isDraining)
         {
             Jobs.SetDraining(isDraining, agent.Clock);
-            Audit(isDraining ? RpcCommands.Drain : RpcCommands.Resume, "", "");
+            Audit(isDraining ? RpcJobCommands.Drain : RpcJobCommands.Resume, "", "");
         }
 
         Jobs.Confirm(missing => onCompleted(new(null, new(0, Unconfirmed: missing ?? ""))), agent.Clock);
     }
-
-    /// <summary>Skips the events that wait for a handler on this node. Jobs belong to the cluster, and stay.</summary>
-    public void SkipHandler(string command, Action<QueueResult> onCompleted) =>
-        agent.SkipHandler(command, (skipped, counts, queues) =>
-        {
-            if (skipped is not { } count)
-            {
-                Refusal refusal = queues is [{ } queue, ..]
-                    ? new(
-                        RefusalKind.Conflict,
-                        $"this handler only runs jobs. To cancel those that wait, run: serf queue -clear {queue}")
-                    : new(RefusalKind.Unknown, RpcNames.NoSuchHandler);
-                onCompleted(new(refusal, new(0)));
-                return;
-            }
-
-            agent.Log.Write(LogLevel.Warn, $"agent: Script '{command}' skipped events on request: {count}");
-            onCompleted(new(null, new(int.CreateSaturating(count)))
-            {
-                Names = [.. counts.List().Take(SkippedNameCountMax)
-                    .Select(static one => new SkippedName(one.Name, one.Count))],
-            });
-        });
 
     /// <summary>Whether a list lacks events without a handler, of which an agent lists only the newest.</summary>
     public bool HasUnlisted(ByteString name, string state, int listedCount) =>
@@ -290,7 +263,7 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
         Refusal? refusal = Refuse(Jobs.Create(name, agent.Clock), isKnown: true);
         if (refusal is null)
         {
-            Audit(RpcCommands.CreateQueue, name.ToString(), "");
+            Audit(RpcJobCommands.CreateQueue, name.ToString(), "");
         }
 
         Conclude(new(refusal, new(0)), onCompleted);
@@ -305,7 +278,7 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
         if (refusal is null && job is not null)
         {
             change = new(1, job.Phase == JobPhase.Running ? job.Node : "");
-            Audit(RpcCommands.CancelJob, job.Event.Name.ToString(), $"job {id}, ");
+            Audit(RpcJobCommands.CancelJob, job.Event.Name.ToString(), $"job {id}, ");
         }
 
         Conclude(new(refusal, change), onCompleted, ScopeOfCancel(job));
@@ -372,7 +345,7 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
             Audit(command, name.ToString(), $"jobs cancelled: {change.Count}, ");
         }
 
-        Conclude(result, OnConfirmed, command == RpcCommands.ClearQueue ? RemovalScope.Backlog : RemovalScope.None);
+        Conclude(result, OnConfirmed, command == RpcJobCommands.ClearQueue ? RemovalScope.Backlog : RemovalScope.None);
 
         // A worker may have taken jobs that still waited by this node's table. A cancel does not stop them.
         void OnConfirmed(QueueResult confirmed)
@@ -399,7 +372,7 @@ internal sealed class QueueOperations(IClientAgent agent, string client)
                 agent.Publish(request, (receipt, rejection) =>
                     sent(receipt with { Warning = SendWarning.Join(warning, receipt.Warning) }, rejection));
             }
-            else if (RpcErrors.KindOf(result.Error!) == RpcErrorKind.Overload)
+            else if (result.Error!.StartsWith(QueueAdministration.Uninformed, StringComparison.Ordinal))
             {
                 sent(default, new(EventRejectionKind.Overload, result.Error!));
             }

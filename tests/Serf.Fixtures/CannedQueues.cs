@@ -6,7 +6,7 @@ using Serf.Cluster.Signing;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 
-namespace Serf.Core.Tests.Rpc;
+namespace Serf.Fixtures;
 
 /// <summary>Work queues whose answers are set beforehand and whose changes are written down.</summary>
 internal sealed class CannedQueues(List<string> calls) : IJobQueues

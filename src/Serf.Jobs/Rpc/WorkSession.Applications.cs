@@ -1,15 +1,14 @@
 using System;
 using Serf.Cluster.Handlers;
 using Serf.Primitives;
-using Serf.Rpc.Protocol;
 
-namespace Serf.Rpc.Server;
+namespace Serf.Jobs.Rpc;
 
 /// <summary>
 /// The form of <c>work</c> with which a client handles events
 /// (<c>docs/protocol/rpc.md#event-handlers-of-applications</c>).
 /// </summary>
-internal sealed partial class RpcSession
+internal sealed partial class WorkSession
 {
     private string? AddApplication(WorkStream work, WorkRequest request, HandlerOptions options)
     {
@@ -41,7 +40,7 @@ internal sealed partial class RpcSession
             return "a handler of events needs a name and an instance";
         }
 
-        return _agent.Applications is { } applications
+        return agent.Applications is { } applications
             ? RefusalOfOptions(request) ?? applications.Add(work, new("user", name), options, request)
             : "the agent has no event store";
     }

@@ -1,7 +1,7 @@
 using System;
 using Serf.Cluster.Handlers;
 
-namespace Serf.Rpc.Server;
+namespace Serf.Jobs.Rpc;
 
 /// <summary>The agent's side of the clients that run jobs. Calls take effect in their order.</summary>
 internal interface IJobClients : IClientRegistry

@@ -2,10 +2,11 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Wire.Codec;
 
-namespace Serf.Rpc.Protocol;
+namespace Serf.Jobs.Rpc;
 
 // The bodies with which a client runs jobs: docs/protocol/rpc.md#work.
 

@@ -6,7 +6,7 @@ using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Wire.Codec;
 
-namespace Serf.Rpc.Protocol;
+namespace Serf.Jobs.Rpc;
 
 // The requests and replies of the commands for work queues: docs/protocol/rpc.md#queues.
 

@@ -1,11 +1,10 @@
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Deploys;
 using Serf.Deploys.Kept;
 using Serf.Primitives;
 using Serf.Wire.Codec;
 
-namespace Serf.Rpc.Protocol;
+namespace Serf.Deploys.Rpc;
 
 /// <summary>Reply to <c>kept</c>.</summary>
 /// <param name="IsFetching">The agent is fetching a member's table, or searches for files.</param>
@@ -21,7 +20,7 @@ internal record struct KeptReply(IReadOnlyList<RpcKept> Kept, bool IsFetching, b
 }
 
 /// <summary>Request of <c>claim</c>.</summary>
-/// <param name="Claim">See <see cref="Deploys.Turns.TurnClaim.ToBytes"/>.</param>
+/// <param name="Claim">See <see cref="Turns.TurnClaim.ToBytes"/>.</param>
 /// <param name="Key">The client's public key; null for none.</param>
 internal record struct ClaimRequest(byte[]? Claim, byte[]? Key) : IRecord
 {

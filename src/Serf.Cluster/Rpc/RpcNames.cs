@@ -1,7 +1,6 @@
-using Serf.Cluster;
 using Serf.Cluster.Queries;
 
-namespace Serf.Rpc.Protocol;
+namespace Serf.Cluster.Rpc;
 
 /// <summary>Kinds of records and error strings, verbatim (<c>docs/protocol/rpc.md#commands</c>).</summary>
 internal static class RpcNames
@@ -23,12 +22,6 @@ internal static class RpcNames
     /// <summary>The kind of the stream record that stands for lost events.</summary>
     public const string Gap = "gap";
     public const string Position = "position";
-
-    /// <summary>Outcomes of <c>once</c>.</summary>
-    public const string Won = "won";
-    public const string Taken = "taken";
-    public const string Busy = "busy";
-    public const string NoMajority = "no-majority";
 
     public const string NoJobs = "the agent cannot run jobs: ";
     public const string BadQueueName = "the name of a queue must have 1 to 255 bytes";

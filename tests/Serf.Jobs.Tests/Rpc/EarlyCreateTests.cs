@@ -1,16 +1,16 @@
 using System;
+using Serf.Jobs.Rpc;
 using Serf.Primitives;
-using Serf.Rpc.Server;
 using Xunit;
 
-namespace Serf.Core.Tests.Rpc;
+namespace Serf.Jobs.Tests.Rpc;
 
 public sealed class EarlyCreateTests
 {
     [Fact]
     public void A_queue_is_created_when_the_node_has_heard_of_the_others()
     {
-        FakeAgent agent = new();
+        FakeJobsHost agent = new();
         Action? hear = null;
         QueueResult? result = null;
         agent.Queues.OnAwait = next => hear = next;

@@ -3,7 +3,7 @@ using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 
-namespace Serf.Rpc.Protocol;
+namespace Serf.Jobs.Rpc;
 
 /// <summary>A job that has ended, as clients see it.</summary>
 /// <param name="State">

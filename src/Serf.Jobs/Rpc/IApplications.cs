@@ -1,7 +1,6 @@
 using Serf.Cluster.Handlers;
-using Serf.Rpc.Protocol;
 
-namespace Serf.Rpc.Server;
+namespace Serf.Jobs.Rpc;
 
 /// <summary>
 /// The agent's side of the clients that handle events. Their runs end through <see cref="IJobClients.Finish"/>. Calls

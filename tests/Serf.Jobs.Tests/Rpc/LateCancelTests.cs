@@ -1,18 +1,18 @@
 using System;
 using Serf.Cluster;
+using Serf.Jobs.Rpc;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
-using Serf.Rpc.Server;
 using Xunit;
 
-namespace Serf.Core.Tests.Rpc;
+namespace Serf.Jobs.Tests.Rpc;
 
 /// <summary>Cancels whose jobs arrive, or are taken, during the request.</summary>
 public sealed class LateCancelTests
 {
     private static readonly ByteString _queue = ByteString.FromText("mail");
 
-    private readonly FakeAgent _agent = new();
+    private readonly FakeJobsHost _agent = new();
     private Action? _next;
     private QueueResult? _result;
 
