@@ -65,7 +65,9 @@ public sealed partial class JobPageTests : BlackboxTest
         Write(file, $"{pool}\n{File.ReadAllText(PathOf(file))}");
         using PageShell shell = new(Folder);
 
-        Assert.Contains("ok", Run(shell, $"echo '{{\"payload\":\"a@b\"}}' | timeout 20 {program} {file}"), StringComparison.Ordinal);
+        string output = Run(shell, $"echo '{{\"id\":\"7\",\"payload\":\"a@b\"}}' | timeout 20 {program} {file}");
+
+        Assert.Contains("7 ok", output, StringComparison.Ordinal);
     }
 
     [Fact]
