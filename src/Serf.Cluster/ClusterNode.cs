@@ -12,6 +12,7 @@ using Serf.Cluster.Operations;
 using Serf.Cluster.PushPull;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Reconnect;
+using Serf.Cluster.Results;
 using Serf.Cluster.Snapshot;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
@@ -95,6 +96,7 @@ internal abstract partial class ClusterNode
         OtherStores = new OtherStores(_node, _members, Absent, _dispatcher.CutOff.IsOutOfReach, store is not null);
         Parts = new ClusterParts(
             _node, _members, _membership, _gossip.Peers, _eventState, _events, _dispatcher, store?.Store);
+        Results = new ResultParts(Parts, Files);
     }
 
     /// <summary>The node is alone, and has not finished its first attempts to reach its last peers.</summary>
@@ -496,9 +498,9 @@ internal abstract partial class ClusterNode
     /// <param name="extensions">They advance, and hear of everything, in this order.</param>
     protected void Extend(INodeExtension[] extensions)
     {
-        _extensions = extensions;
+        _extensions = [Results, .. extensions];
         _coordinates = Options.DisableCoordinates ? null : new CoordinateTracker(_node, _members);
-        foreach (INodeExtension extension in extensions)
+        foreach (INodeExtension extension in _extensions)
         {
             _sender = extension.SenderBefore(_sender);
         }
@@ -509,9 +511,9 @@ internal abstract partial class ClusterNode
         [
             _operations.Leave, _membership.Tracker, _membership.Intents, .. _reconnect.Parts, _broadcasts,
             .. _events.Parts, _dispatcher, _gossip.LongEvents, _membership.JoinSync, .. _operations.Parts,
-            .. _queries.Parts, .. extensions.SelectMany(static extension => extension.PartsBeforeStore),
+            .. _queries.Parts, .. _extensions.SelectMany(static extension => extension.PartsBeforeStore),
             _membership.Persisted, .. _events.Stored?.Parts ?? [], Files, _succession, _gossip.Peers.Transfers,
-            _broadcasts.Bursts, .. extensions.SelectMany(static extension => extension.PartsAfterStore), signed,
+            _broadcasts.Bursts, .. _extensions.SelectMany(static extension => extension.PartsAfterStore), signed,
         ];
         SetClocks(_node.Snapshot);
     }

@@ -2,6 +2,8 @@ using System;
 using Serf.Cluster.Files;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Wire.Crypto;
@@ -29,6 +31,12 @@ internal interface ISerfEffects
 
     /// <summary>Null if the host has no disk for the files of events. Read once.</summary>
     IFileHost? FileHost => null;
+
+    /// <summary>Null if the host does not report on its handlers.</summary>
+    IHandlerResultStore? Runs => null;
+
+    /// <summary>Null if the host keeps no output.</summary>
+    IOutputStore? Outputs => null;
 
     /// <summary>A user event may be merged with later ones of its name before it is delivered.</summary>
     void Merging(UserEvent userEvent)

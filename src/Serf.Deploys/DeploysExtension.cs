@@ -5,9 +5,13 @@ using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
+using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store.Replication;
+using Serf.Deploys.Alarms;
 using Serf.Deploys.Kept;
+using Serf.Deploys.Records;
+using Serf.Deploys.Results;
 using Serf.Deploys.Runs;
 using Serf.Deploys.Turns;
 using Serf.Primitives;
@@ -21,37 +25,67 @@ internal sealed class DeploysExtension : INodeExtension, IVersionFiles
     private readonly ClusterNode _cluster;
     private readonly NodeContext _node;
     private readonly DeployDelivery _delivery;
-    private readonly Predicate<EventId> _hasReportedUnwritable;
+    private readonly StopRepeater _stops;
 
-    public DeploysExtension(
-        ClusterNode cluster, CatchUpTurn.Asker askTurns, Action<EventId, Instant> onSaved,
-        Predicate<EventId> hasReportedUnwritable)
+    public DeploysExtension(ClusterNode cluster)
     {
         ClusterParts parts = cluster.Parts;
         _cluster = cluster;
         _node = parts.Context;
-        _hasReportedUnwritable = hasReportedUnwritable;
+        ResultParts results = cluster.Results;
         Kept = new KeptEvents(
             _node, parts.Members, cluster.Absent, parts.Peers, cluster.Files,
-            member => _node.Queues.MayHaveStore(member), SendKept, askTurns)
+            member => _node.Queues.MayHaveStore(member), SendKept, AskTurns)
         {
-            OnSaved = onSaved,
+            OnSaved = results.Responder.OnResultsChanged,
             Requests = { IsStoreBlocked = () => parts.Events.Stored is { Writer.IsRejected: true } },
         };
         Claims = new ClientClaims(_node);
         parts.Dispatcher.Rules = _delivery = new DeployDelivery(_node, parts.Dispatcher, parts.EventState);
+        Commands = new CommandShutdown(_node, parts.Members, results.Collector);
+        Reports = new DeployReports(this);
+        _stops = new StopRepeater(_node, parts.Members, results);
         cluster.Files.Owners.Versions = this;
+        results.Rules = Reports;
+        results.Answerers.Add(new RecordAnswerer(this));
+        results.OnAsked = Commands.OnAsked;
+        results.Collector.OnClosed = _stops.OnClosed;
+        results.Collector.OnAnswered = _stops.OnAnswered;
     }
 
     public KeptEvents Kept { get; }
 
     public ClientClaims Claims { get; }
 
-    NodePart[] INodeExtension.PartsBeforeStore => [_delivery.Refusals];
+    /// <summary>The commands that a stopping agent waits for.</summary>
+    public CommandShutdown Commands { get; }
 
-    NodePart[] INodeExtension.PartsAfterStore => [Kept, Kept.Exchange, Kept.Requests, Kept.Turn, Kept.Copies];
+    public DeployReports Reports { get; }
+
+    public LastRollouts Rollouts { get; } = new();
+
+    /// <summary>Null if the host runs no commands and keeps no records.</summary>
+    public DeployLink? Link { get; private set; }
+
+    NodePart[] INodeExtension.PartsBeforeStore => [_stops, _delivery.Refusals];
+
+    NodePart[] INodeExtension.PartsAfterStore => [Commands, Kept, Kept.Exchange, Kept.Requests, Kept.Turn, Kept.Copies];
 
     ulong INodeExtension.StateSum => Kept.Table.Sum;
+
+    /// <summary>A host with a <see cref="HandlerLink"/> calls this once, before the start.</summary>
+    /// <param name="rules">Those of its scheduler.</param>
+    public void Connect(HandlerLink handlers, DeployRules rules) =>
+        handlers.Runner = Link = new DeployLink(_cluster, this, handlers, rules);
+
+    /// <inheritdoc cref="CatchUpTurn.Asker"/>
+    public string? AskTurns(TurnSurvey survey, Action<Instant> onEnded, Instant now) => _cluster.BeginRunWatch(
+        RecordProbe.Turns, follows: false, retry: default, Limits.RunOutputSizeMax, TurnRound.Timeout,
+        new TurnRound(_node, survey, onEnded), now);
+
+    /// <inheritdoc cref="KeptStatus.Verdict"/>
+    public string VerdictOf(KeptStatus status) =>
+        status.Attempt is { } attempt ? Rollouts.Attempts.VerdictOf(attempt.Record) : "";
 
     public TurnAnswer AnswerTurns(Instant now)
     {
@@ -138,7 +172,7 @@ internal sealed class DeploysExtension : INodeExtension, IVersionFiles
     {
         if (userEvent.Keep is { } mark)
         {
-            if (_hasReportedUnwritable(userEvent.Id))
+            if (_cluster.Results.Responder.HasReportedUnwritable(userEvent.Id))
             {
                 userEvent.NoteReportedUnwritable();
             }
@@ -150,6 +184,8 @@ internal sealed class DeploysExtension : INodeExtension, IVersionFiles
             Kept.AcceptPlain(userEvent, now);
         }
     }
+
+    bool INodeExtension.KeepsNodeUp(Instant now) => Commands.Awaited(now) is not null;
 
     void INodeExtension.FinishWork(TimeSpan limit, bool retires, Action<Instant> onCompleted, Instant now)
     {

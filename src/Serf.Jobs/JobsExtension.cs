@@ -4,10 +4,12 @@ using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
+using Serf.Cluster.Results;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Replication;
 using Serf.Jobs.Copies;
 using Serf.Jobs.Handlers;
+using Serf.Jobs.Results;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Wire.Messages;
@@ -26,7 +28,7 @@ internal sealed class JobsExtension : INodeExtension
     private readonly DelayedSender _delayedSender;
     private readonly JobDeposits _deposits;
 
-    public JobsExtension(ClusterNode node, RunSurvey survey)
+    public JobsExtension(ClusterNode node)
     {
         _node = node;
         _parts = node.Parts;
@@ -46,11 +48,15 @@ internal sealed class JobsExtension : INodeExtension
         _fileHandover = new FileHandover(_context, holders, Copies, files, node.Files, _parts.Peers);
 
         _largeJobs = WorkQueue.NewLargeJobSender(node.Files, Copies.HasOtherHolder, _fileHandover.Survey, node.Send);
-        _keyedSender = WorkQueue.NewKeyedSender(_parts.Events.Processor, writer, survey);
+        ResultCollector results = node.Results.Collector;
+        results.Queues = new JobReports(_context, _parts.Members, WorkQueue);
+        LastingRuns lastingRuns = new(_context, WorkQueue, results);
+        _keyedSender = WorkQueue.NewKeyedSender(_parts.Events.Processor, writer, lastingRuns.Survey);
         _delayedSender = WorkQueue.NewDelayedSender(_parts.Events.Processor, _keyedSender);
         _deposits = WorkQueue.NewDeposits(_parts.Members, _parts.Peers, writer, ReachesStore);
         Ends = new JobEndWaits(_context, WorkQueue.IsOpen);
         WorkQueue.OnJobChanged = (id, _) => Ends.OnJobChanged(id);
+        WorkQueue.OnJobChanged += results.OnChanged;
     }
 
     /// <summary>The work queue, for the host and its <c>one:</c> handlers.</summary>

@@ -113,7 +113,7 @@ internal sealed class ClusterWorld(ulong seed)
 }
 
 /// <summary>One node of the world, which records everything that is reported to it.</summary>
-internal sealed class SerfHost : WorldHost, IOnceHost, IResultHost, IStoreRunner
+internal sealed class SerfHost : WorldHost, IOnceHost, IStoreRunner
 {
     private long _lastCall;
 

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Health;
+using Serf.Jobs.Alarms;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 using Xunit;

@@ -36,7 +36,7 @@ namespace Serf.Fuzz.Targets;
 /// named <c>q</c>.
 /// </summary>
 internal sealed class NodeFixture
-    : ISwimEffects, IOnceHost, IResultHost, IEntropy, IQuerySink, ILog, IStoreRunner, IJobHandler, IHostClock, IKeptHost
+    : ISwimEffects, IOnceHost, IEntropy, IQuerySink, ILog, IStoreRunner, IJobHandler, IHostClock, IKeptHost
 {
     /// <summary>The number of different layers.</summary>
     public const int LayersCount = 32;

@@ -49,11 +49,6 @@ internal sealed class NodeHandlers : ILocalHandlers
     public void Repeat(UserEvent userEvent, List<HandlerResult> failures, Admission? admission, Action missing) =>
         failures.ForEach(_ => _later(() => Results.Ended(userEvent, ResultOf(""), isRepeat: true)));
 
-    // Every run has ended before the next step of a script.
-    public void Stop(EventId id, string signer)
-    {
-    }
-
     public OutputHolder? HolderOf(EventId id) => null;
 
     private static int CountOf(UserEvent userEvent) => userEvent.Name.Equals("h"u8) ? 1 : 0;

@@ -7,10 +7,10 @@ using Serf.Cluster.History;
 using Serf.Cluster.Marks;
 using Serf.Deploys;
 using Serf.Deploys.Records;
+using Serf.Deploys.Rollouts;
 using Serf.Deploys.Turns;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
-using Serf.Rollouts;
 using Serf.Wire.Messages;
 
 namespace Serf.Fuzz.Targets;

@@ -57,7 +57,7 @@ internal abstract class AgentHost : NodeHost, IOnceHost, IHandlerLinkHost
     public override Instant NextDeadline => Instant.Min(
         base.NextDeadline, Instant.Min(Recorder.Readers.NextDeadline, Applications?.NextDeadline ?? Instant.Never));
 
-    OnceResults IOnceHost.OnceResults => Link.Results.Once;
+    OnceResults IOnceHost.OnceResults => Node.Summaries.Once;
 
     /// <summary>Connects the handlers, and reads the stored state. Call it before the store's thread starts.</summary>
     /// <param name="state">Null without an event store.</param>
@@ -65,6 +65,7 @@ internal abstract class AgentHost : NodeHost, IOnceHost, IHandlerLinkHost
     public void Open(AgentState? state)
     {
         Link = new HandlerLink(Node, this, Handlers, Store, Gate!, Store?.Events.End ?? 0);
+        Node.Deploys.Connect(Link, Handlers.Deploys);
         if (Store is null || state is null)
         {
             return;
@@ -74,8 +75,8 @@ internal abstract class AgentHost : NodeHost, IOnceHost, IHandlerLinkHost
         Store.Events.FirstNeeded = () => Handlers.FirstNeeded;
         if (state.Records is { } records)
         {
-            Link.OpenRecords(records.Directory, records.BootId, Log);
-            Link.Results.Open(new(records.Directory, Store.Run, Log));
+            Node.Deploys.Link!.OpenRecords(records.Directory, records.BootId, Log);
+            Node.Summaries.Open(new(records.Directory, Store.Run, Log), Platform);
         }
 
         Node.Deploys.Kept.Cluster = state.Cluster;
@@ -116,7 +117,7 @@ internal abstract class AgentHost : NodeHost, IOnceHost, IHandlerLinkHost
             Recorder.RecordEnd(HistoryEntry.Of(completion, isAgain));
         }
 
-        Link.Results.OnJobEnded(completion.Id);
+        Link.Results.OnChanged(completion.Id);
     }
 
     public virtual void RunEnded(HistoryEntry run) => Recorder.RecordEnd(run);

@@ -227,18 +227,13 @@ internal class ClientApi(AgentHost host) : IClientAgent
     IReadOnlyList<MemberInfo> IClientHost.MembersOfCluster() => _node.MembersWithOverdue(host.Now);
 
     List<KeptStatus> IClientAgent.Kept() => _node.Deploys.CheckKept(host.Now)
-        .ConvertAll(status => status with { Verdict = host.Link.Results.VerdictOf(status) });
+        .ConvertAll(status => status with { Verdict = _node.Deploys.VerdictOf(status) });
 
     void IClientAgent.FindAlarms(Action<AlarmReport> found) => _alarms.Ask(found);
 
     void IClientAgent.FindAlarmsForScrape(Action<AlarmReport> found) => _alarms.Ask(found, isScrape: true);
 
-    void IClientAgent.FindOwnAlarms(Action<OwnAlarms> found)
-    {
-        HandlerResultStore results = host.Link.Results;
-        results.Summarize(
-            summary => found(OwnAlarmRules.Find(_node, summary, results.Rollouts, results.OnceJobs, host.Platform)));
-    }
+    void IClientAgent.FindOwnAlarms(Action<OwnAlarms> found) => _node.Summaries.FindOwnAlarms(host.Platform, found);
 
     IReadOnlyList<MemberInfo> IClientAgent.PrunedMembers() => _node.PrunedMembers();
 

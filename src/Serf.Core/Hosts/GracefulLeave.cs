@@ -68,8 +68,8 @@ internal sealed class GracefulLeave(AgentHost host)
 
         host.Handlers.BeginLeave(
             lease => host.Platform.Post(at => Node.Jobs.MarkLeaving(lease, at)),
-            id => host.Platform.Post(_ => Node.Commands.Exempt(id)));
-        if (Node.Commands.Awaited(now) is { } awaited)
+            id => host.Platform.Post(_ => Node.Deploys.Commands.Exempt(id)));
+        if (Node.Deploys.Commands.Awaited(now) is { } awaited)
         {
             host.Log.Write(LogLevel.Info, "agent: Waiting for " + awaited);
         }
@@ -81,7 +81,7 @@ internal sealed class GracefulLeave(AgentHost host)
     /// <param name="limit">How long to wait for jobs, unless the settings allow more.</param>
     /// <param name="end">Replaces the limit and the settings, unless it is <see cref="Instant.Never"/>.</param>
     public void FinishWork(TimeSpan limit, Instant end, Action<Instant> onCompleted, Instant now) =>
-        host.Link.NoteRunningHandlers(
+        Node.Deploys.Link!.NoteRunningHandlers(
             end == Instant.Never ? now + limit : end, start => FinishJobs(limit, end, onCompleted, start));
 
     public void Leave(Instant now, CallCompleted onCompleted)
@@ -151,7 +151,7 @@ internal sealed class GracefulLeave(AgentHost host)
                 host.Handlers.EndJobs();
 
                 // Clients may add jobs during the wait for the commands, and other members must get those too.
-                Node.Commands.Finish(at => Node.FinishWork(_jobEndTimeout, onCompleted, at, _isRetiring), now);
+                Node.Deploys.Commands.Finish(at => Node.FinishWork(_jobEndTimeout, onCompleted, at, _isRetiring), now);
             },
             start,
             _isRetiring);

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Results;
+using Serf.Deploys.Runs;
 using Serf.Jobs.Handlers;
 using Serf.Rpc.Protocol;
 
@@ -13,6 +14,9 @@ internal interface IAgentHandlers : IHandlerThread
 {
     /// <summary>The position of the first stored event that some handler still needs. Any thread.</summary>
     ulong FirstNeeded { get; }
+
+    /// <summary>Only for the work that <see cref="IHandlerThread.Do"/> gets.</summary>
+    DeployRules Deploys { get; }
 
     /// <summary>Replaces the handlers.</summary>
     void Configure(IReadOnlyList<HandlerRule> handlers);

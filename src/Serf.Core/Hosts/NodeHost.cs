@@ -15,7 +15,7 @@ namespace Serf.Hosts;
 /// Builds, starts and advances a node, and receives its effects. A derived class adds the joins and the handlers. The
 /// platform calls <see cref="Advance"/> after each batch of work, and at the deadline. Node thread only.
 /// </summary>
-internal abstract class NodeHost : IOnceHost, IResultHost, ILoopTimer
+internal abstract class NodeHost : IOnceHost, ILoopTimer
 {
     private readonly HostSetup _setup;
 

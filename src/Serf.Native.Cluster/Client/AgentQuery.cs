@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using System.Threading.Tasks;
+using Serf.Cluster.Members;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Rpc;
 using Serf.Primitives;

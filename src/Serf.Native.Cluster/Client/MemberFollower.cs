@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;

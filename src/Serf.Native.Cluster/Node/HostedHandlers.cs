@@ -96,11 +96,6 @@ internal sealed class HostedHandlers : ILocalHandlers
         }
     }
 
-    // An embedded node starts no commands.
-    void ILocalHandlers.Stop(EventId id, string signer)
-    {
-    }
-
     OutputHolder? ILocalHandlers.HolderOf(EventId id) => null;
 
     // A delayed job is only for workers, and an embedded node has none.

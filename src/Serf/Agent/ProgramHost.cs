@@ -24,7 +24,7 @@ using Serf.Wire.Crypto;
 namespace Serf.Agent;
 
 /// <summary>The host of the program's node: it has the joins, the handler processes and the keyring file.</summary>
-internal sealed class ProgramHost : AgentHost, IResultHost
+internal sealed class ProgramHost : AgentHost, ISerfEffects
 {
     private readonly AgentNotices _notices;
     private volatile HttpServer? _http;
@@ -64,7 +64,7 @@ internal sealed class ProgramHost : AgentHost, IResultHost
 
     bool ISerfEffects.HasKeyringFile => KeyringWriter is not null;
 
-    IOutputStore? IResultHost.Outputs => field ??= new OutputReader(Handlers, Loop);
+    IOutputStore? ISerfEffects.Outputs => field ??= new OutputReader(Handlers, Loop);
 
     /// <summary>Publishes all later events to the feeds of the server.</summary>
     public void Attach(HttpServer server)

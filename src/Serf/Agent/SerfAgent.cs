@@ -324,11 +324,11 @@ internal sealed class SerfAgent
     {
         Handlers.Commands.Unblock();
         _loop.Post(now =>
-            _notices.Post(new AgentNotice(AgentNoticeKind.CommandsAwaited, _node.Commands.Awaited(now) ?? "")));
+            _notices.Post(new AgentNotice(AgentNoticeKind.CommandsAwaited, _node.Deploys.Commands.Awaited(now) ?? "")));
     }
 
-    /// <inheritdoc cref="Cluster.Results.HandlerLink.EndCommands"/>
-    public void EndCommands() => _loop.Post(_host.Link.EndCommands);
+    /// <inheritdoc cref="Serf.Deploys.Results.DeployLink.EndCommands"/>
+    public void EndCommands() => _loop.Post(_host.Node.Deploys.Link!.EndCommands);
 
     /// <summary>
     /// Opens a Unix socket on which the agent's own user can reload it, and nothing else.

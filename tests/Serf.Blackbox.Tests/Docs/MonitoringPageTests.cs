@@ -103,7 +103,7 @@ public sealed class MonitoringPageTests : BlackboxTest
     [Fact]
     public void Each_kind_of_alarm_has_a_rule_that_decides_nothing()
     {
-        string source = File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "src/Serf.Core/Cluster/Health/Alarm.cs"));
+        string source = File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "src/Serf.Cluster/Health/Alarm.cs"));
         IEnumerable<string> kinds = Matches(source.Split("The kinds of notices")[0], """(?<=const string \w+ = ")[a-z-]+""");
         string[] expressions = [.. Matches(_rules.Split("- name: serf\n")[0], "(?<=expr: ).*")];
 

@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Results;
-using Serf.Cluster.Tests.Results;
 using Serf.Fixtures;
 using Serf.Primitives;
 using Serf.Simulation.Agents;

@@ -374,8 +374,6 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
         }
     }
 
-    void ILocalHandlers.Stop(EventId id, string signer) => Assert.Fail("Nobody has asked for a stop.");
-
     OutputHolder? ILocalHandlers.HolderOf(EventId id) => null;
 
     private UserEvent Event(string name, bool coalesce) =>

@@ -5,6 +5,7 @@ using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
+using Serf.Deploys.Results;
 using Serf.Fixtures;
 using Serf.Primitives;
 using Serf.Wire.Messages;
@@ -162,7 +163,7 @@ public sealed class ResultCollectorTests
         // The next question is due after 3.5 s.
         world.Run(2.6);
         slow.State = RunState.Ended;
-        world.Hosts[1].Serf.OnResultsChanged(new EventId(1, 2), world.Now);
+        world.Hosts[1].Serf.Results.Responder.OnResultsChanged(new EventId(1, 2), world.Now);
         world.Run(0.4);
 
         Assert.Equal("n0=Ended n1=Ended", sink.ToString());
@@ -364,7 +365,7 @@ public sealed class ResultCollectorTests
             found(new EventReport(State, [])
             {
                 Target = Target,
-                Command = Command,
+                Rules = Command is null ? null : new CommandWatch(Command, startsUntil: 0),
                 IsCoalesced = IsCoalesced,
                 OutOfOrderWith = InAnyOrderWith,
                 AllowsAnyOrder = InAnyOrderWith is not null,

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.History;
+using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Rpc;
 using Serf.Once.Rpc;

@@ -1,9 +1,9 @@
 using System;
 using Serf.Cluster;
 using Serf.Cluster.Marks;
+using Serf.Deploys.Rollouts;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Kept;
 using Serf.Simulation.Rollouts;

@@ -4,10 +4,10 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Marks;
 using Serf.Cluster.Results;
+using Serf.Deploys.Rollouts;
+using Serf.Deploys.Rollouts.Verdicts;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
-using Serf.Rollouts.Verdicts;
 
 namespace Serf.Deploys.Tests.Rollouts;
 

@@ -1,4 +1,4 @@
-using Serf.Rollouts.Verdicts;
+using Serf.Deploys.Rollouts.Verdicts;
 
 namespace Serf.Deploys.Tests.Rollouts;
 

@@ -6,8 +6,8 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Deploys.Kept;
 using Serf.Deploys.Records;
+using Serf.Deploys.Rollouts;
 using Serf.Primitives;
-using Serf.Rollouts;
 using Serf.Rpc.Protocol;
 using static Serf.Deploys.Tests.Rollouts.ExampleNode;
 

@@ -6,8 +6,8 @@ using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Marks;
 using Serf.Deploys.Records;
+using Serf.Deploys.Rollouts;
 using Serf.Primitives;
-using Serf.Rollouts;
 using Xunit;
 
 namespace Serf.Deploys.Tests.Rollouts;

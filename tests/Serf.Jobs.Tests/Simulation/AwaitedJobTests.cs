@@ -405,7 +405,7 @@ public sealed class AwaitedJobTests
 
         public void Reported(ByteString node, EventReport report) => Outcome.Add(node.ToString(), report);
 
-        public void JobEnded(JobFate fate) => Outcome.Add(fate);
+        public void Concluded(EventFate fate) => Outcome.Add(fate);
 
         public void Ended() => EndedAt = agent.Now;
     }

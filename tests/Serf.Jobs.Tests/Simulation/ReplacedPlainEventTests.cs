@@ -3,7 +3,7 @@ using System.Text;
 using Serf.Cluster;
 using Serf.Cluster.Marks;
 using Serf.Deploys;
-using Serf.Rollouts;
+using Serf.Deploys.Rollouts;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Kept;
 using Serf.Simulation.Rollouts;

@@ -5,6 +5,7 @@ using Serf.Cluster.Health;
 using Serf.Cluster.Members;
 using Serf.Cluster.Rpc;
 using Serf.Fixtures;
+using Serf.Jobs.Alarms;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;

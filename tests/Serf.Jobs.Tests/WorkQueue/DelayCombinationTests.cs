@@ -7,6 +7,7 @@ using Serf.Cluster.Health;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Fixtures;
+using Serf.Jobs.Alarms;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Agents;

@@ -55,7 +55,8 @@ internal sealed class AgentStore : IKeptHost, IStoreRunner, IStoredResults
         Events.Synced = () => _agent.Handlers.Do(static scheduler => scheduler.Checkpoints.OnStoreSynced());
         Events.FirstNeeded = () => _agent.Handlers.FirstNeeded;
         _agent.Host.Serf.KeepMembers(machine.StateFiles, Machine.MembersFile, WriteState, _agent.Now, machine.Place);
-        _agent.Link.OpenRecords(new RecordDisk(machine), $"boot {machine.Slot}.{machine.Boot}", _agent.Host);
+        _agent.Host.Serf.Deploys.Link!.OpenRecords(
+            new RecordDisk(machine), $"boot {machine.Slot}.{machine.Boot}", _agent.Host);
         _agent.Host.Serf.Deploys.Kept.Cluster = SimCluster.Id;
         _agent.Host.Serf.Deploys.Kept.Open(machine.StateFiles, WriteState, this, _agent.Now);
         machine.RecordedCommands.FindAll(static run => !run.Invocation.IsCheck).ForEach(

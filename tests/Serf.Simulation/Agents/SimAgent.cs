@@ -48,6 +48,7 @@ internal sealed class SimAgent : IHandlerLinkHost
         _inbox = Lane.ToThread(World, Host);
         Handlers = new AgentHandlers(this);
         Link = new HandlerLink(Host.Serf, this, Handlers, Store, Gate, Store?.Events.End ?? 0);
+        Host.Serf.Deploys.Connect(Link, Handlers.Deploys);
         Store?.Start();
         Configure();
     }
@@ -179,7 +180,7 @@ internal sealed class SimAgent : IHandlerLinkHost
         Instant since = Now;
         TimeSpan limit = TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax);
         Handlers.Do(static scheduler => scheduler.LeavesStored = true);
-        Enter(node => Link.NoteRunningHandlers(
+        Enter(node => node.Deploys.Link!.NoteRunningHandlers(
             Now + limit,
             now => node.FinishWork(limit, _ => Cluster.After(0, () => Host.Enter(JobsFinished)), now, retires)));
 
@@ -303,7 +304,7 @@ internal sealed class SimAgent : IHandlerLinkHost
     public void OnJobEnded(HistoryEntry done)
     {
         Cluster.Tell(observer => observer.OnJobEnded(this, done));
-        Link.Results.OnJobEnded(done.Id);
+        Link.Results.OnChanged(done.Id);
     }
 
     public void OnPacketSent(ReadOnlySpan<byte> packet)
@@ -322,7 +323,7 @@ internal sealed class SimAgent : IHandlerLinkHost
 
     private void FinishCommands(Instant since, Action finished)
     {
-        if (Host.Serf.Commands.Awaited(Now) is not { } awaited)
+        if (Host.Serf.Deploys.Commands.Awaited(Now) is not { } awaited)
         {
             finished();
             return;
@@ -334,9 +335,9 @@ internal sealed class SimAgent : IHandlerLinkHost
         Cluster.After(Math.Max(CommandSeconds - (Now - since).TotalSeconds, 0), () => Host.Enter(() =>
         {
             isCut = true;
-            Link.EndCommands(Now);
+            Host.Serf.Deploys.Link!.EndCommands(Now);
         }));
-        Host.Serf.Commands.Finish(
+        Host.Serf.Deploys.Commands.Finish(
             now =>
             {
                 bool runs = Handlers.Processes.Running.Exists(static run => run.IsCommand && !run.Invocation.IsCheck);

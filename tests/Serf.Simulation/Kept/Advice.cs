@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text.RegularExpressions;
-using Serf.Cluster.Health;
+using Serf.Deploys.Alarms;
 
 namespace Serf.Simulation.Kept;
 
@@ -54,7 +54,7 @@ internal sealed partial record Advice(string Text, TypedCommand Command, bool Ne
                 TypedCommand typed = TypedCommand.Parse(command.Value, name);
                 yield return new(line, typed, needsRepair && !givesUp)
                 {
-                    NamesOutage = lines.Exists(static one => one.StartsWith(Remedies.OutageFirst, StringComparison.Ordinal)),
+                    NamesOutage = lines.Exists(static one => one.StartsWith(RolloutRemedies.OutageFirst, StringComparison.Ordinal)),
                 };
             }
 

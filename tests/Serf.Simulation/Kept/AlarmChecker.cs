@@ -48,7 +48,8 @@ internal sealed class AlarmChecker(SimCluster cluster, List<KeptWorkload> names)
     {
         List<SimAgent> agents = [.. cluster.Agents];
         _summaries.Clear();
-        agents.ForEach(agent => agent.Enter(node => agent.Link.Results.Summarize(
+        agents.ForEach(agent => agent.Enter(node => node.Summaries.Summarize(
+            agent,
             summary => _summaries[$"{node.Name}"] = NodeSummary.In([summary!.ToResult()])!)));
         cluster.Run(0.5);
         return _summaries.Count == agents.Count && agents.SequenceEqual(cluster.Agents);
@@ -85,5 +86,5 @@ internal sealed class AlarmChecker(SimCluster cluster, List<KeptWorkload> names)
         new AlarmRules(agent.Members(), _summaries, KeptSubject.StatusesOn(agent), agent.Host.Serf.Deploys.MayHandle, agent.WallTime)
         {
             Turns = new([.. cluster.Agents.SelectMany(ClaimsOf)], []),
-        }.Apply();
+        }.Report([]).Alarms;
 }

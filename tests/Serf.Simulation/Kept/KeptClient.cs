@@ -3,12 +3,12 @@ using System.Collections.Generic;
 using System.Diagnostics;
 using Serf.Cluster;
 using Serf.Cluster.Marks;
+using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Deploys;
+using Serf.Deploys.Rollouts;
+using Serf.Deploys.Rollouts.Verdicts;
 using Serf.Primitives;
-using Serf.Rollouts;
-using Serf.Rollouts.Verdicts;
-using Serf.Rpc.Protocol;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Rollouts;
 

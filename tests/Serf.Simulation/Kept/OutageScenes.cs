@@ -4,8 +4,8 @@ using System.Linq;
 using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
 using Serf.Deploys;
+using Serf.Deploys.Rollouts;
 using Serf.Primitives;
-using Serf.Rollouts;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Rollouts;
 

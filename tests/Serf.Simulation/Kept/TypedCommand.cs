@@ -1,7 +1,7 @@
 using System;
 using System.Linq;
 using Serf.Cluster.Results;
-using Serf.Rollouts.Verdicts;
+using Serf.Deploys.Rollouts.Verdicts;
 using Serf.Simulation.Agents;
 
 namespace Serf.Simulation.Kept;

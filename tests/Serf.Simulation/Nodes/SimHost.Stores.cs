@@ -29,9 +29,9 @@ internal sealed partial class SimHost
 
     SignatureGate? ISerfEffects.Gate => _agent?.Gate;
 
-    IHandlerResultStore? IResultHost.Runs => _agent?.Results;
+    IHandlerResultStore? ISerfEffects.Runs => _agent?.Results;
 
-    IOutputStore? IResultHost.Outputs => _agent?.Machine.Outputs;
+    IOutputStore? ISerfEffects.Outputs => _agent?.Machine.Outputs;
 
     /// <summary>Sends an event whose result comes when it is on disk.</summary>
     public void BeginUserEvent(ByteString name, byte[] payload, bool coalesce, Action<string?> ended) => Enter(() =>

@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Cluster.Results;
 using Serf.Once;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -18,7 +17,7 @@ using Serf.Wire.Messages;
 namespace Serf.Simulation.Nodes;
 
 /// <summary>One life of one node: from a start to a crash or the end of a leave.</summary>
-internal sealed partial class SimHost : ISwimEffects, IOnceHost, IResultHost, ILog
+internal sealed partial class SimHost : ISwimEffects, IOnceHost, ILog
 {
     // Packets that a socket's receive buffer holds while the process does not run.
     private const int BacklogPacketCountMax = 256;

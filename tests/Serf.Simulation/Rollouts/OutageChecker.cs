@@ -3,8 +3,8 @@ using System.Collections.Generic;
 using Serf.Cluster.Marks;
 using Serf.Cluster.Results;
 using Serf.Deploys;
+using Serf.Deploys.Rollouts;
 using Serf.Primitives;
-using Serf.Rollouts;
 using Serf.Simulation.Agents;
 
 namespace Serf.Simulation.Rollouts;

@@ -7,12 +7,11 @@ using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Deploys;
+using Serf.Deploys.Rollouts;
 using Serf.Primitives;
-using Serf.Rollouts;
-using Serf.Rpc.Protocol;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Reports;
-using static Serf.Rollouts.MemberSelection;
+using static Serf.Deploys.Rollouts.MemberSelection;
 
 namespace Serf.Simulation.Rollouts;
 

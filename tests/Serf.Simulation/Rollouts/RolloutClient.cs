@@ -4,14 +4,14 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Marks;
+using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Deploys;
 using Serf.Deploys.Records;
+using Serf.Deploys.Rollouts;
 using Serf.Primitives;
-using Serf.Rollouts;
-using Serf.Rpc.Protocol;
 using Serf.Simulation.Agents;
-using static Serf.Rollouts.MemberSelection;
+using static Serf.Deploys.Rollouts.MemberSelection;
 
 namespace Serf.Simulation.Rollouts;
 

@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Marks;
-using Serf.Rollouts;
+using Serf.Deploys.Rollouts;
 using Serf.Simulation.Agents;
 
 namespace Serf.Simulation.Rollouts;

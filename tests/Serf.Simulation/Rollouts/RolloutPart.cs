@@ -2,12 +2,12 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Deploys;
 using Serf.Primitives;
-using Serf.Rpc.Protocol;
 using Serf.Simulation.Agents;
-using static Serf.Rollouts.MemberSelection;
+using static Serf.Deploys.Rollouts.MemberSelection;
 
 namespace Serf.Simulation.Rollouts;
 

@@ -2,8 +2,8 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Marks;
 using Serf.Deploys;
+using Serf.Deploys.Rollouts;
 using Serf.Primitives;
-using Serf.Rollouts;
 using Serf.Simulation.Agents;
 using Serf.Wire.Messages;
 

@@ -2,8 +2,8 @@ using System;
 using Serf.Cluster;
 using Serf.Cluster.Signing;
 using Serf.Deploys;
+using Serf.Deploys.Rollouts;
 using Serf.Primitives;
-using Serf.Rollouts;
 using Serf.Simulation.Agents;
 
 namespace Serf.Simulation.Rollouts;

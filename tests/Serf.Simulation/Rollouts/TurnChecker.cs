@@ -3,8 +3,8 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Marks;
 using Serf.Deploys;
+using Serf.Deploys.Rollouts;
 using Serf.Primitives;
-using Serf.Rollouts;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Reports;
 

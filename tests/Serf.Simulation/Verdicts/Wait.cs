@@ -70,7 +70,7 @@ internal sealed class Wait(SimAgent agent, ISentEvent sent, EventId id, VerdictC
         Require(checker.ExamineReport(this, node.ToString(), report));
     }
 
-    void IResultSink.JobEnded(JobFate fate) => Outcome.Add(fate);
+    void IResultSink.Concluded(EventFate fate) => Outcome.Add(fate);
 
     void IResultSink.Ended()
     {

@@ -10,6 +10,7 @@ using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
 using Serf.Deploys;
+using Serf.Jobs.Results;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
@@ -184,7 +185,7 @@ public sealed class HttpAccessTests
         bed.Send($"GET /v1/events/{id}?output=true&counts=true HTTP/1.0\n{token}\n");
         IOutputSink sink = (IOutputSink)bed.Agent.LastRuns!;
         sink.Reported(_node, new(RunState.Ended, [worker, script]));
-        sink.JobEnded(new JobFate(JobFate.Failed, "web2", "error: secret"));
+        sink.Concluded(new JobFate(JobFate.Failed, "web2", "error: secret"));
         sink.Ended();
         bed.Session.SendLate(bed.Now);
         string results = bed.Take();

@@ -134,8 +134,7 @@ public sealed class MetricsPageTests
     {
         _bed.Agent.OnFindOwnAlarms = found => found(new()
         {
-            Aborted = ["a\nb"],
-            Explained = ["a\\nb", "c"],
+            Rollouts = new() { Aborted = ["a\nb"], Explained = ["a\\nb", "c"] },
             OnceEnds = [new("backup@2026-01-01", 2000, "web1", ""), new("mail", 1500, "web1", "exit status 1")],
             OnceJobs = [new("backup", 1) { SucceededAt = 9000 }],
         });
@@ -164,7 +163,7 @@ public sealed class MetricsPageTests
         _bed.Agent.OnFindOwnAlarms = found => answer = found;
 
         Assert.Empty(_bed.Send("GET /metrics HTTP/1.1\nHost: web1\n\n"));
-        answer!(new() { Lacking = ["app"] });
+        answer!(new() { Rollouts = new() { Lacking = ["app"] } });
 
         Assert.Contains("\nserf_kept_missing{name=\"app\"} 1\n", _bed.Take(), StringComparison.Ordinal);
     }

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Health;
+using Serf.Jobs.Alarms;
 using Serf.Jobs.Cli;
 using Serf.Jobs.Rpc;
 using Serf.Jobs.WorkQueue;

@@ -5,6 +5,7 @@ using Serf.Cli.Formatting;
 using Serf.Cli.Top;
 using Serf.Cluster;
 using Serf.Cluster.Health;
+using Serf.Jobs.Alarms;
 using Serf.Jobs.Handlers;
 using Serf.Jobs.Rpc;
 using Serf.Jobs.WorkQueue;

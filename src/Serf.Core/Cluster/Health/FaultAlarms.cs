@@ -1,5 +1,7 @@
 using System.Collections.Generic;
 using Serf.Cluster.Members;
+using Serf.Jobs.Alarms;
+using Serf.Once;
 using Serf.Primitives.Text;
 
 namespace Serf.Cluster.Health;
@@ -58,9 +60,9 @@ internal sealed class FaultAlarms(List<MemberInfo> members, SortedDictionary<str
         {
             Alarm.MemberStopping => With($"{nodes} {verb} stopping", Remedies.OfStoppingMember),
             Alarm.OnceOverdue =>
-                With($"Job {alarm.Name} is overdue", Remedies.OfOverdueJob(alarm.Name)) with { Nodes = [] },
-            Alarm.QueueFilesFull =>
-                With($"Queue {alarm.Name}: no room on {nodes}, so large jobs are refused", Remedies.OfFullFileStore),
+                With($"Job {alarm.Name} is overdue", OnceRemedies.OfOverdueJob(alarm.Name)) with { Nodes = [] },
+            Alarm.QueueFilesFull => With(
+                $"Queue {alarm.Name}: no room on {nodes}, so large jobs are refused", QueueRemedies.OfFullFileStore),
             Alarm.ReloadFailed => With($"The configuration of {nodes} is not in effect", Remedies.OfReload),
             Alarm.PingsLost => With($"Over 10% of the pings from {nodes} are lost", Remedies.OfLostPings),
             Alarm.EventsLost => With($"Events were lost on {nodes}", Remedies.OfLostEvents),

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Once;
 using Serf.Primitives.Text;
 using Fault = System.Collections.Generic.KeyValuePair<string, string>;
 
@@ -100,6 +101,6 @@ internal sealed class MemberAlarms(string node)
         ? null
         : new Alarm(Alarm.OnceBlocked, "", "serf once is blocked", "missing voters: " + MissingVoters, [])
         {
-            Remedy = Remedies.OfMissingVoters,
+            Remedy = OnceRemedies.OfMissingVoters,
         };
 }

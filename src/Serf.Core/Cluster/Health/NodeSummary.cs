@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.History;
+using Serf.Deploys.Alarms;
 using Serf.Deploys.Records;
 using Serf.Once;
 using Serf.Primitives;
@@ -12,9 +13,8 @@ namespace Serf.Cluster.Health;
 /// A node's answer to <see cref="RecordProbe.Summary"/>. It travels as the output of a result
 /// (<c>docs/protocol/alarms.md#answers</c>).
 /// </summary>
-/// <param name="Records">The most important first, because an answer has a limited size.</param>
-/// <param name="NewSince">The node knows nothing of rollouts before this Lamport time.</param>
 internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> OnceEnds, ulong NewSince = 0)
+    : RolloutSummary(Records, NewSince)
 {
     private const string ResultName = "-summary";
     private const ulong RecordType = 1;
@@ -30,24 +30,8 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
     private const ulong SettledFlag = 2;
     private const ulong OnceFlag = 4;
 
-    /// <summary>It may have run a rollout of which it has no record, as before an upgrade.</summary>
-    public bool MayLackRecords { get; init; }
-
-    /// <summary>The newest first.</summary>
-    public List<FailedRollout> FailedRollouts { get; init; } = [];
-
-    public List<PassedTrial> Trials { get; init; } = [];
-
-    public List<BegunRollout> Begun { get; init; } = [];
-
     /// <inheritdoc cref="OnceCoordinator.VoterPair"/>
     public List<string> VoterPair { get; init; } = [];
-
-    /// <inheritdoc cref="NodeContext.IsStopping"/>
-    public bool IsStopping { get; init; }
-
-    /// <summary>It has run for so long that it has had the time to catch up.</summary>
-    public bool HasSettled { get; init; }
 
     /// <summary>It knows a key or a job of <c>serf once</c>.</summary>
     public bool UsesOnce { get; init; }

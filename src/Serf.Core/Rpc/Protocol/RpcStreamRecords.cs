@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Wire.Codec;

@@ -6,9 +6,11 @@ using Serf.Cluster.Health;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Rpc;
+using Serf.Deploys.Alarms;
 using Serf.Deploys.Kept;
 using Serf.Deploys.Records;
 using Serf.Deploys.Turns;
+using Serf.Jobs.Alarms;
 using Serf.Primitives;
 
 namespace Serf.Rpc.Server;
@@ -62,7 +64,7 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock, Func<string?>
         // Without a kept name, nobody waits for a turn.
         _openRoundCount = 2;
         _keptBefore = node.Deploys.KeptStatuses(clock.Now);
-        _hasAskedTurns = _keptBefore.Count > 0 && node.AskTurns(_turns, _ => Ended(), clock.Now) is null;
+        _hasAskedTurns = _keptBefore.Count > 0 && node.Deploys.AskTurns(_turns, _ => Ended(), clock.Now) is null;
         if (!_hasAskedTurns)
         {
             Ended();
@@ -97,7 +99,7 @@ internal sealed class AlarmSurvey(SerfNode node, IHostClock clock, Func<string?>
         // Its client may still run.
         if (!_hasAskedTurns)
         {
-            _hasAskedTurns = node.AskTurns(_turns, _ => Answer(), clock.Now) is null;
+            _hasAskedTurns = node.Deploys.AskTurns(_turns, _ => Answer(), clock.Now) is null;
             if (_hasAskedTurns)
             {
                 return;

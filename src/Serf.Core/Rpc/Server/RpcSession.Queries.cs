@@ -252,7 +252,7 @@ internal sealed partial class RpcSession
         public void Add(HistoryEntry entry) =>
             session.Send("", sequence, new HistoryRecord(entry), isRecord: true);
 
-        public void JobEnded(JobFate fate) =>
+        public void Concluded(EventFate fate) =>
             _last = new RunsRecord { JobState = fate.State, JobWorker = fate.Worker, JobFailure = fate.Failure };
 
         void IResultSink.Ended() => End(_last);

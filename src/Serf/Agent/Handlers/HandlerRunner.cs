@@ -198,7 +198,7 @@ internal sealed class HandlerRunner : IAgentHandlers, IDisposable
         _inbox.Dispose();
     }
 
-    DeployRules IHandlerThread.Deploys => Loop.Handlers.Deploys;
+    DeployRules IAgentHandlers.Deploys => Loop.Handlers.Deploys;
 
     OutputHolder? IHandlerThread.HolderOf(EventId id) => Loop.Holders.Find(id);
 

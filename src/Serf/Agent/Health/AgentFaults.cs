@@ -27,7 +27,7 @@ internal sealed class AgentFaults(ProgramHost host, LiveSettings settings, Agent
     public void Start()
     {
         host.Loop.Add(this);
-        host.Link.Results.FindFaults = Find;
+        host.Node.Summaries.FindFaults = Find;
     }
 
     public void Advance(Instant now)

@@ -3,6 +3,7 @@ using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cluster.Keys;
+using Serf.Cluster.Members;
 using Serf.Formats.Json;
 using Serf.Primitives;
 using Serf.Primitives.Text;

@@ -8,7 +8,6 @@ using Serf.Jobs.Cli;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Commands;
 

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.RegularExpressions;
 using Serf.Rpc.Protocol;

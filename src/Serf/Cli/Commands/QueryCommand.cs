@@ -6,6 +6,7 @@ using Serf.Cli.Parsing;
 using Serf.Cli.Results;
 using Serf.Cli.Signing;
 using Serf.Cluster.History;
+using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Rpc;
 using Serf.Deploys.Cli.Rollouts;

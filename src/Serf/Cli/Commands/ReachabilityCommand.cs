@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
+using Serf.Cluster.Members;
 using Serf.Cluster.Rpc;
 using Serf.Formats.Json;
 using Serf.Primitives;

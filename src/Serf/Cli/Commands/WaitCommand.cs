@@ -4,6 +4,7 @@ using System.Threading;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
+using Serf.Cluster.Members;
 using Serf.Cluster.Rpc;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;

@@ -4,11 +4,11 @@ using System.Text;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Top;
+using Serf.Cluster.Members;
 using Serf.Deploys.Completion;
 using Serf.Formats.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Completion;
 

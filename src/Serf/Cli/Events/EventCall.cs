@@ -6,12 +6,13 @@ using Serf.Cli.Formatting;
 using Serf.Cli.Results;
 using Serf.Cli.Signing;
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Cluster.Rpc;
+using Serf.Deploys.Rollouts;
 using Serf.Linux.Interop;
 using Serf.Linux.Portable;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Events;

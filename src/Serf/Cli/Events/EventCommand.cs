@@ -7,6 +7,7 @@ using Serf.Cli.Lines;
 using Serf.Cli.Parsing;
 using Serf.Cli.Results;
 using Serf.Cli.Signing;
+using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Rpc;
 using Serf.Formats.Json;

@@ -5,9 +5,9 @@ using Serf.Cli.Results;
 using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Results;
+using Serf.Deploys.Rollouts;
 using Serf.Linux.Runtime;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Files;

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
+using Serf.Cluster.Members;
 using Serf.Deploys.Kept;
 using Serf.Primitives;
 using Serf.Primitives.RegularExpressions;

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cli.Client;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.RegularExpressions;
 using Serf.Primitives.Text;

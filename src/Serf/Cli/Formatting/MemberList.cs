@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using Serf.Cluster.Members;
 using Serf.Formats.Json;
 using Serf.Primitives;
-using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 
 namespace Serf.Cli.Formatting;

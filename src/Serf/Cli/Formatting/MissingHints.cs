@@ -7,7 +7,6 @@ using Serf.Cli.Top;
 using Serf.Cluster.Members;
 using Serf.Formats.Json;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Formatting;
 

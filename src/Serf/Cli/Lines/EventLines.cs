@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Events;
+using Serf.Cluster.Members;
 using Serf.Cluster.Rpc;
 using Serf.Jobs.Cli;
 using Serf.Primitives;

@@ -6,7 +6,6 @@ using Serf.Cli.Formatting;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Lines;
 

@@ -1,6 +1,6 @@
 using System.Collections.Generic;
 using Serf.Cli.Client;
-using Serf.Rpc.Protocol;
+using Serf.Cluster.Members;
 
 namespace Serf.Cli.Parsing;
 

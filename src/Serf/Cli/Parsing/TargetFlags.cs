@@ -4,12 +4,12 @@ using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Deploys.Rollouts;
 using Serf.Formats.Results;
 using Serf.Primitives;
 using Serf.Primitives.RegularExpressions;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
-using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 
 namespace Serf.Cli.Parsing;

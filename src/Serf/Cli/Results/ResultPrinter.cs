@@ -10,6 +10,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Formats.Json;
 using Serf.Jobs.Cli;
+using Serf.Jobs.Results;
 using Serf.Linux.Runtime;
 using Serf.Primitives;
 using Serf.Primitives.Text;

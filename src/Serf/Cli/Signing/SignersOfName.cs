@@ -1,9 +1,9 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Signing;
 

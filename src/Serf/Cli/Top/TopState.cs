@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Health;
+using Serf.Cluster.Members;
 using Serf.Cluster.Rpc;
 using Serf.Deploys.Kept;
 using Serf.Jobs.Rpc;

@@ -1,8 +1,8 @@
 using System.Collections.Generic;
 using Serf.Cli.Formatting;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Watch;
 

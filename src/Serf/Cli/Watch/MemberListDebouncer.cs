@@ -1,8 +1,8 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Watch;
 

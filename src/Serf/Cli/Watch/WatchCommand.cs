@@ -6,6 +6,7 @@ using System.Threading;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
+using Serf.Cluster.Members;
 using Serf.Cluster.Rpc;
 using Serf.Linux.Processes;
 using Serf.Rpc.Protocol;

@@ -8,16 +8,16 @@ using Serf.Cli.Parsing;
 using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.Marks;
+using Serf.Cluster.Members;
 using Serf.Deploys.Cli.Kept;
 using Serf.Deploys.Cli.Rollouts;
 using Serf.Deploys.Cli.Run;
 using Serf.Deploys.Kept;
+using Serf.Deploys.Rollouts;
 using Serf.Formats.Json;
 using Serf.Linux.Runtime;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Deploys.Cli;
 

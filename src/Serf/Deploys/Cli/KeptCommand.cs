@@ -9,15 +9,16 @@ using Serf.Cli.Results;
 using Serf.Cli.Signing;
 using Serf.Cluster.Health;
 using Serf.Cluster.Members;
+using Serf.Deploys.Alarms;
 using Serf.Deploys.Cli.Kept;
 using Serf.Deploys.Cli.Run;
 using Serf.Deploys.Formats;
 using Serf.Deploys.Kept;
+using Serf.Deploys.Rollouts;
+using Serf.Deploys.Rollouts.Verdicts;
 using Serf.Deploys.Turns;
 using Serf.Formats.Json;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
-using Serf.Rollouts.Verdicts;
 
 namespace Serf.Deploys.Cli;
 

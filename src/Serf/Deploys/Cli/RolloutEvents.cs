@@ -6,13 +6,14 @@ using Serf.Cli.Parsing;
 using Serf.Cli.Results;
 using Serf.Cli.Signing;
 using Serf.Cluster.Marks;
+using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Rpc;
 using Serf.Deploys.Cli.Kept;
 using Serf.Deploys.Cli.Rollouts;
 using Serf.Deploys.Cli.Run;
+using Serf.Deploys.Rollouts;
 using Serf.Primitives;
-using Serf.Rollouts;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Deploys.Cli;

@@ -9,6 +9,7 @@ using Serf.Cli.Results;
 using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.Marks;
+using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Rpc;
 using Serf.Deploys.Cli.Rollouts;

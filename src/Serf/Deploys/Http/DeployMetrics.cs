@@ -1,6 +1,6 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Health;
+using Serf.Deploys.Alarms;
 using Serf.Http.Metrics;
 using Serf.Primitives;
 using Serf.Rpc.Server;
@@ -24,7 +24,7 @@ internal sealed class DeployMetrics(IClientAgent agent, MetricsText text)
         }
     }
 
-    public void WriteAlarms(OwnAlarms alarms)
+    public void WriteAlarms(OwnRollouts alarms)
     {
         AlarmGauge aborted = Flags(
             "serf_rollout_aborted", "1 if the last rollout has failed; 0 if this node's own run explains that.",

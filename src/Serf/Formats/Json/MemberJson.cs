@@ -1,5 +1,5 @@
 using System.Collections.Generic;
-using Serf.Rpc.Protocol;
+using Serf.Cluster.Members;
 
 namespace Serf.Formats.Json;
 

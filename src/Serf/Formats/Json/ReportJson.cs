@@ -1,5 +1,6 @@
 using System.Collections.Generic;
 using Serf.Cluster.Keys;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;

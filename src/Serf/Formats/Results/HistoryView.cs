@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Marks;
+using Serf.Cluster.Members;
 using Serf.Deploys;
 using Serf.Formats.Json;
 using Serf.Primitives;

@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Rpc.Protocol;
+using Serf.Cluster.Members;
 
 namespace Serf.Formats.Results;
 

@@ -52,7 +52,7 @@ internal static class PermittedResults
         };
     }
 
-    public static JobFate Permit(this ResultAccess access, JobFate fate) =>
+    public static EventFate Permit(this ResultAccess access, EventFate fate) =>
         access == ResultAccess.All ? fate : fate with { Failure = FailureText.WithoutOutput(fate.Failure) };
 
     /// <param name="detail">A failure, and perhaps a line of output, of any kind of handler.</param>

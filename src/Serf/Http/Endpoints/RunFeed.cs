@@ -165,7 +165,7 @@ internal sealed class RunFeed(
         session.AwaitRoom();
     }
 
-    public void JobEnded(JobFate fate)
+    public void Concluded(EventFate fate)
     {
         _outcome.Add(Access.Permit(fate));
         if (_outcome.Fate is { Worker.Length: > 0 })

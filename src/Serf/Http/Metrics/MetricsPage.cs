@@ -76,7 +76,7 @@ internal sealed class MetricsPage(
         WriteHandlers();
         jobs.WriteQueues(now);
         WriteAlarms(report);
-        deploys.WriteAlarms(own);
+        deploys.WriteAlarms(own.Rollouts);
         once.WriteJobs(own);
         jobs.WriteAlarms(own);
         WriteProcess();

@@ -5,12 +5,12 @@ using Serf.Agent.Configuration;
 using Serf.Agent.State;
 using Serf.Cli;
 using Serf.Cli.Client;
+using Serf.Cluster.Members;
 using Serf.Hosts;
 using Serf.Net.Addresses;
 using Serf.Net.Connections;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Setup.Node;
 

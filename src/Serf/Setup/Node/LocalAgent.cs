@@ -3,8 +3,8 @@ using System.Collections.Generic;
 using Microsoft.Win32.SafeHandles;
 using Serf.Agent.Configuration;
 using Serf.Cli.Client;
+using Serf.Cluster.Members;
 using Serf.Linux.Interop;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Setup.Node;
 

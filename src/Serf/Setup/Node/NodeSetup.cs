@@ -9,6 +9,7 @@ using Serf.Cli;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
+using Serf.Cluster.Members;
 using Serf.Deploys.Agent;
 using Serf.Http;
 using Serf.Jobs.Agent;

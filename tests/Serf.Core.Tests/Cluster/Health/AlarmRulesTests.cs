@@ -7,9 +7,11 @@ using Serf.Cluster.History;
 using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
 using Serf.Deploys;
+using Serf.Deploys.Alarms;
 using Serf.Deploys.Kept;
 using Serf.Deploys.Records;
 using Serf.Deploys.Turns;
+using Serf.Once;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 using Xunit;
@@ -265,7 +267,7 @@ public sealed class AlarmRulesTests
         List<KeptNode> nodes = [new("web1", KeptNode.Failed, ""), new("web2", other, other == KeptNode.Current ? "v1" : "v2")];
         KeptStatus status = new(_deploy, 2, IsUnfinished: true, [new(record, "")], "", nodes) { UndoSerial = undoSerial };
 
-        Assert.Matches(remedy, Remedies.OfAttempt(status));
+        Assert.Matches(remedy, RolloutRemedies.OfAttempt(status));
     }
 
     [Theory]
@@ -413,7 +415,7 @@ public sealed class AlarmRulesTests
     [InlineData("anna's", "NAME")]
     [InlineData("a\nb", "NAME")]
     public void A_remedy_is_safe_to_paste(string name, string word) =>
-        Assert.EndsWith("-forget " + word, Remedies.OfJob(new(name, long.MaxValue / 2, "n1", "lost")), StringComparison.Ordinal);
+        Assert.EndsWith("-forget " + word, OnceRemedies.OfJob(new(name, long.MaxValue / 2, "n1", "lost")), StringComparison.Ordinal);
 
     [Fact]
     public void A_member_that_cannot_tell_may_have_had_its_batch()
@@ -550,7 +552,7 @@ public sealed class AlarmRulesTests
 
         AlarmRules rules = new(_members, _summaries, _kept, (_, _) => true, Now) { StartedAt = Now - uptime };
 
-        Assert.Equal(hasAlarm, rules.Apply().Exists(alarm => alarm.Kind == Alarm.Version));
+        Assert.Equal(hasAlarm, rules.Report([]).Alarms.Exists(alarm => alarm.Kind == Alarm.Version));
     }
 
     [Fact]

@@ -89,7 +89,7 @@ public sealed class FaultAlarmsTests
         _summaries[name] = NodeSummary.In([summary.ToResult()])!;
     }
 
-    private List<Alarm> Alarms() => new AlarmRules(_members, _summaries, [], (_, _) => true, Now).Apply();
+    private List<Alarm> Alarms() => new AlarmRules(_members, _summaries, [], (_, _) => true, Now).Report([]).Alarms;
 
     private List<string> Texts() => Alarms().ConvertAll(alarm => alarm.Text);
 }

@@ -1,7 +1,7 @@
 using System.Collections.Generic;
 using Serf.Cli.Formatting;
 using Serf.Cli.Watch;
-using Serf.Rpc.Protocol;
+using Serf.Cluster.Members;
 using Serf.Wire.Messages;
 using Xunit;
 using static Serf.Tests.Cli.Commands.TopCommandTests;

@@ -1,8 +1,8 @@
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cli.Watch;
+using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Rpc.Protocol;
 using Xunit;
 
 namespace Serf.Tests.Cli.Watch;

@@ -9,9 +9,9 @@ using Serf.Cluster.Results;
 using Serf.Cluster.Rpc;
 using Serf.Deploys.Cli.Rollouts;
 using Serf.Deploys.Kept;
+using Serf.Deploys.Rollouts;
 using Serf.Formats.Json;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
 
 namespace Serf.Deploys.Cli.Kept;
 

@@ -6,6 +6,7 @@ using Serf.Cli.Formatting;
 using Serf.Cluster;
 using Serf.Cluster.Health;
 using Serf.Cluster.History;
+using Serf.Deploys.Alarms;
 using Serf.Deploys.Kept;
 using Serf.Primitives.Text;
 

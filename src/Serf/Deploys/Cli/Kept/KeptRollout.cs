@@ -16,12 +16,12 @@ using Serf.Cluster.Rpc;
 using Serf.Deploys.Cli.Rollouts;
 using Serf.Deploys.Cli.Run;
 using Serf.Deploys.Kept;
+using Serf.Deploys.Rollouts;
+using Serf.Deploys.Rollouts.Verdicts;
 using Serf.Linux.Portable;
 using Serf.Linux.Runtime;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
-using Serf.Rollouts.Verdicts;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Deploys.Cli.Kept;

@@ -1,7 +1,7 @@
 using System.Collections.Generic;
 using Serf.Cli;
+using Serf.Deploys.Rollouts.Verdicts;
 using Serf.Primitives.Text;
-using Serf.Rollouts.Verdicts;
 
 namespace Serf.Deploys.Cli.Kept;
 

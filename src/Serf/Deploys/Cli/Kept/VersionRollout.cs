@@ -8,13 +8,14 @@ using Serf.Cli.Results;
 using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.Marks;
+using Serf.Cluster.Members;
 using Serf.Cluster.Rpc;
 using Serf.Deploys.Cli.Rollouts;
 using Serf.Deploys.Cli.Run;
+using Serf.Deploys.Rollouts;
+using Serf.Deploys.Rollouts.Verdicts;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
-using Serf.Rollouts.Verdicts;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Deploys.Cli.Kept;

@@ -2,9 +2,8 @@ using System.Collections.Generic;
 using Serf.Cli.Results;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
+using Serf.Deploys.Rollouts;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Deploys.Cli.Rollouts;
 

@@ -8,13 +8,14 @@ using Serf.Cli.Formatting;
 using Serf.Cli.Signing;
 using Serf.Cluster.Files;
 using Serf.Cluster.Marks;
+using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Rpc;
+using Serf.Deploys.Rollouts;
 using Serf.Formats.Json;
 using Serf.Jobs;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Deploys.Cli.Rollouts;

@@ -10,13 +10,14 @@ using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Marks;
+using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Rpc;
 using Serf.Deploys.Cli.Run;
+using Serf.Deploys.Rollouts;
 using Serf.Jobs.Cli;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 

@@ -3,8 +3,8 @@ using System.Linq;
 using Serf.Cli.Formatting;
 using Serf.Cli.Results;
 using Serf.Cluster.Results;
+using Serf.Deploys.Rollouts;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
 
 namespace Serf.Deploys.Cli.Rollouts;
 

@@ -1,7 +1,7 @@
 using Serf.Cli;
 using Serf.Cli.Signing;
 using Serf.Cluster.Results;
-using Serf.Rollouts;
+using Serf.Deploys.Rollouts;
 
 namespace Serf.Deploys.Cli.Rollouts;
 

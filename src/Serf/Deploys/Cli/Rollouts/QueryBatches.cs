@@ -3,12 +3,13 @@ using System.Collections.Generic;
 using Serf.Cli;
 using Serf.Cli.Client;
 using Serf.Cli.Signing;
+using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Rpc;
+using Serf.Deploys.Rollouts;
 using Serf.Formats.Json;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 

@@ -7,14 +7,15 @@ using Serf.Cli.Formatting;
 using Serf.Cli.Results;
 using Serf.Cluster.History;
 using Serf.Cluster.Marks;
+using Serf.Cluster.Members;
 using Serf.Cluster.Results;
+using Serf.Deploys.Rollouts;
+using Serf.Deploys.Rollouts.Verdicts;
 using Serf.Formats.Json;
 using Serf.Host;
 using Serf.Linux.Portable;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
-using Serf.Rollouts.Verdicts;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
 

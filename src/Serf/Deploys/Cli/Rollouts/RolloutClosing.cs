@@ -9,8 +9,8 @@ using Serf.Cli.Signing;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Cluster.Rpc;
+using Serf.Deploys.Rollouts;
 using Serf.Primitives;
-using Serf.Rollouts;
 
 namespace Serf.Deploys.Cli.Rollouts;
 

@@ -4,12 +4,12 @@ using Serf.Cli;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cluster.Marks;
+using Serf.Cluster.Members;
 using Serf.Cluster.Results;
+using Serf.Deploys.Rollouts;
 using Serf.Formats.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Deploys.Cli.Rollouts;
 

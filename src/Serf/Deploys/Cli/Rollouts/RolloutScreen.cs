@@ -5,15 +5,15 @@ using System.Linq;
 using Serf.Cli;
 using Serf.Cli.Formatting;
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Deploys.Kept;
+using Serf.Deploys.Rollouts;
+using Serf.Deploys.Rollouts.Verdicts;
 using Serf.Host;
 using Serf.Linux.Runtime;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rollouts;
-using Serf.Rollouts.Verdicts;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Deploys.Cli.Rollouts;
 

@@ -8,6 +8,7 @@ using Serf.Cli.Formatting;
 using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.Marks;
+using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Rpc;
 using Serf.Deploys.Cli.Rollouts;

@@ -5,12 +5,12 @@ using System.IO;
 using Serf.Cli;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
+using Serf.Cluster.Members;
 using Serf.Linux.Interop;
 using Serf.Linux.Portable;
 using Serf.Linux.Processes;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Deploys.Cli.Run;
 

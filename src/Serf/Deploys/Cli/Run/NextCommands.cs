@@ -1,7 +1,7 @@
 using System.Collections.Generic;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
-using Serf.Rollouts.Verdicts;
+using Serf.Deploys.Rollouts.Verdicts;
 
 namespace Serf.Deploys.Cli.Run;
 
