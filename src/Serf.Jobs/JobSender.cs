@@ -37,8 +37,8 @@ internal sealed class JobSender(
 
     public void Close(Instant now)
     {
-        large.FirstCopies.Close();
-        deposits.Close();
+        large.FirstCopies.Close(now);
+        deposits.Close(now);
         if (hasStore)
         {
             delayed.Close(now);

@@ -47,7 +47,8 @@ internal sealed class JobsExtension : INodeExtension
         files.IsWithinReach = Copies.IsWithinReach;
         _fileHandover = new FileHandover(_context, holders, Copies, files, node.Files, _parts.Peers);
 
-        _largeJobs = WorkQueue.NewLargeJobSender(node.Files, Copies.HasOtherHolder, _fileHandover.Survey, node.Send);
+        _largeJobs = WorkQueue.NewLargeJobSender(
+            node.Files, _parts.Peers, Copies.HasOtherHolder, _fileHandover.Survey, node.Send);
         ResultCollector results = node.Results.Collector;
         results.Queues = new JobReports(_context, _parts.Members, WorkQueue);
         LastingRuns lastingRuns = new(_context, WorkQueue, results);

@@ -14,6 +14,7 @@ namespace Serf.Cluster.Events;
 /// </summary>
 internal sealed class EventHandover(
     NodeContext node, UserEventState eventState, IMemberView members, GossipParts gossip)
+    : CopyWait(node, gossip.Peers, pauseMax: TimeSpan.Zero)
 {
     // The node gives up after this many failed calls in a row, because its leave waits for the handover.
     private const int FailureCountMax = 3;
@@ -24,8 +25,7 @@ internal sealed class EventHandover(
     // Oldest first.
     private readonly List<OwnEvent> _unconfirmed = [];
     private Action<Instant>? _onEnded;
-    private int _failureCount;
-    private int _takerIndex;
+    private int _firstTurn;
 
     // Unconfirmed events whose room in the buffer later ones have taken.
     private int _forgottenCount;
@@ -40,7 +40,7 @@ internal sealed class EventHandover(
             _unconfirmed.RemoveRange(0, Limits.EventTimeCount);
         }
 
-        _unconfirmed.Add(new OwnEvent(id, coalesce, node.Swim.Now));
+        _unconfirmed.Add(new OwnEvent(id, coalesce, Node.Swim.Now));
     }
 
     /// <param name="onEnded">Runs when a member has all events, or after several failures in a row.</param>
@@ -55,21 +55,37 @@ internal sealed class EventHandover(
         }
 
         _forgottenCount = _unconfirmed.RemoveAll(one => one.Id.Time < eventState.Floor);
-        (_onEnded, _takerIndex) = (onEnded, node.Random.Next(members.Count));
-        node.Later(SendPiece);
+        _onEnded = onEnded;
+        _firstTurn = Node.Random.Next(members.Count);
+        Begin(new Wait(Id: default, Instant.Never, (_, at) => Finish(at)), now);
         return true;
     }
 
     /// <summary>Stops sending, and reports what is left.</summary>
-    public void End()
+    public void Stop()
     {
         int count = _unconfirmed.Count + _forgottenCount;
         if (_onEnded is not null && count > 0)
         {
-            node.Log.Write(LogLevel.Warn, $"serf: Leaving with user events that no member has confirmed: {count}");
+            Node.Log.Write(LogLevel.Warn, $"serf: Leaving with user events that no member has confirmed: {count}");
         }
 
         _onEnded = null;
+        EndAll(isCopied: count == 0);
+    }
+
+    protected override CopyCall? Prepare(ByteBuffer request, Instant now)
+    {
+        List<ClusterMember> takers = FindTakers();
+        CopyCall? call = MissCount < FailureCountMax && takers.Count > 0
+            ? PreparePiece(takers[(int)((_firstTurn + Turn) % takers.Count)], request, now)
+            : null;
+        if (call is null)
+        {
+            EndAll(isCopied: _unconfirmed.Count == 0);
+        }
+
+        return call;
     }
 
     private List<ClusterMember> FindTakers() =>
@@ -84,25 +100,17 @@ internal sealed class EventHandover(
         }
     }
 
-    private void SendPiece(Instant now)
+    private void Finish(Instant now)
     {
-        if (_onEnded is not { } onEnded)
-        {
-            return;
-        }
-
-        List<ClusterMember> takers = FindTakers();
-        if (_unconfirmed.Count == 0 || _failureCount == FailureCountMax || takers.Count == 0
-            || !TrySend(takers[_takerIndex % takers.Count], now))
-        {
-            End();
-            onEnded(now);
-        }
+        Action<Instant>? onEnded = _onEnded;
+        Stop();
+        onEnded?.Invoke(now);
     }
 
-    private bool TrySend(ClusterMember member, Instant now)
+    /// <returns>Null if the buffer has none of the remaining events.</returns>
+    private CopyCall? PreparePiece(ClusterMember member, ByteBuffer request, Instant now)
     {
-        int sizeMax = gossip.Peers.Transfers.PieceSizeFor(member, now);
+        int sizeMax = Peers.Transfers.PieceSizeFor(member, now);
         using ByteBuffer content = new();
         int count = 0;
         while (count < _unconfirmed.Count && content.Length < sizeMax)
@@ -110,30 +118,22 @@ internal sealed class EventHandover(
             Write(_unconfirmed[count++], content);
         }
 
-        // The buffer has none of the remaining events, and a batch cannot be empty.
         if (content.Length == 0)
         {
-            return false;
+            return null;
         }
 
-        using ByteBuffer request = new();
         EventBatch.Write(content.Written, request);
-        return gossip.Peers.Call(member, request.Written, now, (outcome, at) =>
+        return new CopyCall(member, (outcome, at) =>
         {
-            outcome.Response?.Dispose();
-            if (outcome.Error is null)
+            if (outcome.Error is not null)
             {
-                gossip.Peers.Transfers.Resize(member.Address, sizeMax, at - now, at);
-                _unconfirmed.RemoveRange(0, Math.Min(count, _unconfirmed.Count));
-                _failureCount = 0;
-            }
-            else
-            {
-                _failureCount++;
-                _takerIndex++;
+                return false;
             }
 
-            SendPiece(at);
+            Peers.Transfers.Resize(member.Address, sizeMax, at - now, at);
+            _unconfirmed.RemoveRange(0, Math.Min(count, _unconfirmed.Count));
+            return true;
         });
     }
 
@@ -152,7 +152,7 @@ internal sealed class EventHandover(
                     Name = entry.Name.Span,
                     Payload = entry.Payload,
                     Coalesce = own.Coalesce,
-                    Sender = node.Name.Span,
+                    Sender = Node.Name.Span,
                 };
                 Varint.WriteText(gossip.Broadcasts.Encode(message), content);
             }

@@ -31,7 +31,7 @@ internal sealed class UserEventParts
         Processor = new UserEventProcessor(
             node, eventState, Early, Gaps, retention, members, gossip.Broadcasts, dispatcher, collisions, Handover,
             Stored);
-        Parts = [retention, Gaps, collisions];
+        Parts = [retention, Gaps, collisions, Handover];
     }
 
     public UserEventProcessor Processor { get; }

@@ -118,7 +118,7 @@ internal sealed class LeaveOperation(
         if (_phase != Phase.None)
         {
             Enter(Phase.None, Instant.Never);
-            handover.End();
+            handover.Stop();
             Node.Complete(_onCompleted!, null);
         }
     }

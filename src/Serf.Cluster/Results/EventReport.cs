@@ -1,6 +1,5 @@
 using System.Collections.Generic;
 using Serf.Cluster.History;
-using Serf.Cluster.Marks;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Results;

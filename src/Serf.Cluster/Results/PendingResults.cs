@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Gossip;
-using Serf.Cluster.Marks;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 

@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster;
 using Serf.Cluster.Health;
 using Serf.Cluster.Marks;
 using Serf.Cluster.Members;

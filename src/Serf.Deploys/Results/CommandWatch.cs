@@ -1,4 +1,3 @@
-using Serf.Cluster;
 using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster;
 using Serf.Cluster.Marks;
 using Serf.Cluster.Results;
 using Serf.Primitives;

@@ -13,14 +13,12 @@ namespace Serf.Jobs.Copies;
 
 /// <summary>
 /// Before a node leaves, has a member confirm a copy of the files of each job
-/// (<c>docs/protocol/queue.md#handing-files-over</c>). It asks one member at a time.
+/// (<c>docs/protocol/queue.md#handing-files-over</c>).
 /// </summary>
 internal sealed class FileHandover(
     NodeContext node, CopyHolders holders, JobCopies copies, JobFiles jobs, FileExchange files, PeerClient peers)
-    : NodePart(node)
+    : CopyWait(node, peers, pauseMax: TimeSpan.FromMilliseconds(50))
 {
-    private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(50);
-
     // A member that fetches nothing for this long is not asked again.
     private static readonly TimeSpan _stallMax = TimeSpan.FromSeconds(10);
 
@@ -36,13 +34,15 @@ internal sealed class FileHandover(
     // The jobs with files whose senders have no answer yet, and how long a leave waits for them.
     private int _sendingCount;
     private Instant _sendingUntil = Instant.LongAgo;
-    private Action<Instant>? _onClosed;
+
+    // The leave waits for the handover.
+    private bool _isLeaveWaiting;
 
     /// <summary>The node leaves, so no member would fetch the files of a further job.</summary>
     public bool IsClosed { get; private set; }
 
     /// <summary>A member may still take files that none has confirmed.</summary>
-    public bool IsBusy { get; private set; }
+    public bool IsBusy => Waits.Count > 0;
 
     /// <summary>The jobs whose files this node may be the only one to have. 0 unless it leaves.</summary>
     public int UnconfirmedCount => _hasBegun ? Unconfirmed().Count() : 0;
@@ -53,7 +53,7 @@ internal sealed class FileHandover(
         _hasBegun = true;
         if (!IsBusy && Unconfirmed().Any())
         {
-            Resume(now);
+            Await(static _ => { }, now);
         }
     }
 
@@ -73,9 +73,9 @@ internal sealed class FileHandover(
     /// <param name="onClosed">Runs at once if there is nothing to wait for.</param>
     public void Close(Action<Instant> onClosed, Instant now)
     {
-        if (_onClosed is not null)
+        if (_isLeaveWaiting)
         {
-            _onClosed += onClosed;
+            Await(onClosed, now);
             return;
         }
 
@@ -87,9 +87,9 @@ internal sealed class FileHandover(
             return;
         }
 
-        _onClosed = onClosed;
+        _isLeaveWaiting = true;
         _sendingUntil = now + _stallMax;
-        Resume(now);
+        Await(onClosed, now);
     }
 
     /// <inheritdoc cref="CopySurvey"/>
@@ -104,7 +104,7 @@ internal sealed class FileHandover(
         new CopyRequest([id]).Write(request);
         foreach (ClusterMember holder in copies.OtherHoldersOf(job))
         {
-            _ = peers.Call(holder, request.Written, now, (outcome, _) =>
+            _ = Peers.Call(holder, request.Written, now, (outcome, _) =>
             {
                 using ByteBuffer? message = outcome.Response;
                 if (message is not null && CopyResponse.Read(message.Written) is { Statuses: [CopyStatus.Stored] })
@@ -128,9 +128,8 @@ internal sealed class FileHandover(
         return true;
     }
 
-    public override void Advance(Instant now)
+    protected override CopyCall? Prepare(ByteBuffer request, Instant now)
     {
-        DueAt = Instant.Never;
         List<Holder> heirs = holders.Heirs().FindAll(heir => !_stalled.Contains(heir.Name));
         List<(Job Job, ClusterMember? Heir)> next =
         [
@@ -141,22 +140,16 @@ internal sealed class FileHandover(
         ];
         if (next is [(_, { } heir), ..])
         {
-            Ask(heir, next.FindAll(one => one.Heir == heir).ConvertAll(static one => one.Job), now);
-            return;
+            return Offer(heir, next.FindAll(one => one.Heir == heir).ConvertAll(static one => one.Job), request, now);
         }
 
-        if (_sendingCount > 0 && now < _sendingUntil)
+        if (_sendingCount == 0 || now >= _sendingUntil)
         {
-            DueAt = now + _interval;
-            return;
+            _isLeaveWaiting = false;
+            EndAll(isCopied: !Unconfirmed().Any());
         }
 
-        IsBusy = false;
-        if (_onClosed is { } onClosed)
-        {
-            _onClosed = null;
-            Node.Later(onClosed);
-        }
+        return null;
     }
 
     private void Respond(CopyRequest request, StreamCall call, Instant now)
@@ -168,11 +161,14 @@ internal sealed class FileHandover(
         call.Respond(message.Written);
     }
 
-    private void Resume(Instant now)
+    private void Await(Action<Instant> onEnded, Instant now)
     {
-        IsBusy = true;
-        _asked = default;
-        DueAt = now;
+        if (!IsBusy)
+        {
+            _asked = default;
+        }
+
+        Begin(new Wait(Id: default, Instant.Never, (_, at) => onEnded(at)), now);
     }
 
     private IEnumerable<Job> Unconfirmed() =>
@@ -189,36 +185,35 @@ internal sealed class FileHandover(
             .FirstOrDefault()?.Member;
     }
 
-    private void Ask(ClusterMember member, List<Job> offered, Instant now)
+    private CopyCall Offer(ClusterMember member, List<Job> offered, ByteBuffer request, Instant now)
     {
         List<ByteString> ids = offered.ConvertAll(static job => job.Files!.Id);
-        using ByteBuffer message = new();
-        new CopyRequest(offered.ConvertAll(static job => job.Id)).Write(message);
+        new CopyRequest(offered.ConvertAll(static job => job.Id)).Write(request);
         if (_asked.Member != member.Name)
         {
             _asked = (member.Name, 0, now);
         }
 
-        if (!peers.Call(member, message.Written, now, (outcome, at) => Handle(member.Name, ids, outcome.Response, at)))
-        {
-            Handle(member.Name, ids, message: null, now);
-        }
+        return new CopyCall(member, (outcome, at) => Handle(member.Name, ids, outcome.Response, at));
     }
 
-    private void Handle(ByteString member, List<ByteString> ids, ByteBuffer? message, Instant now)
+    /// <returns>Whether the member has decided about all of these files.</returns>
+    private bool Handle(ByteString member, List<ByteString> ids, ByteBuffer? message, Instant now)
     {
         CopyResponse? response = message is null ? null : CopyResponse.Read(message.Written);
-        message?.Dispose();
-        DueAt = now + _interval;
+        bool isDecided = false;
         if (response is not null && response.Statuses.Count == ids.Count)
         {
             Record(member, ids, response, now);
+            isDecided = !response.Statuses.Contains(CopyStatus.Pending);
         }
 
         if (now >= _asked.Since + _stallMax)
         {
             _stalled.Add(member);
         }
+
+        return isDecided;
     }
 
     private void Record(ByteString member, List<ByteString> ids, CopyResponse response, Instant now)
@@ -238,11 +233,6 @@ internal sealed class FileHandover(
         if (response.Progress != _asked.Progress || response.Statuses.Exists(static one => one != CopyStatus.Pending))
         {
             _asked = (member, response.Progress, now);
-        }
-
-        if (!response.Statuses.Contains(CopyStatus.Pending))
-        {
-            DueAt = now;
         }
     }
 }

@@ -1,7 +1,8 @@
 using System;
-using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Files;
+using Serf.Cluster.Gossip;
 using Serf.Primitives;
 
 namespace Serf.Jobs.WorkQueue;
@@ -16,18 +17,13 @@ internal delegate void CopySurvey(EventId job, Action onStored, Instant now);
 /// </summary>
 /// <param name="hasOtherHolder">Whether a member would fetch the payload of a job.</param>
 internal sealed class FirstCopies(
-    NodeContext node, JobTable table, PieceServer server, Predicate<UserEvent> hasOtherHolder, CopySurvey survey)
-    : NodePart(node)
+    NodeContext node, PeerClient peers, JobTable table, PieceServer server, Predicate<UserEvent> hasOtherHolder,
+    CopySurvey survey)
+    : CopyWait(node, peers, pauseMax: TimeSpan.FromMilliseconds(2))
 {
-    private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(2);
-
     // Holders that fetch nothing for this long are down, or have no room. The job is on this node's disk all the same.
     private static readonly TimeSpan _stallTime = TimeSpan.FromSeconds(2);
 
-    // Below the timeouts of clients.
-    private static readonly TimeSpan _waitMax = TimeSpan.FromSeconds(8);
-
-    private readonly List<Wait> _waits = [];
     private long _sentSize;
     private Instant _progressAt;
 
@@ -38,60 +34,53 @@ internal sealed class FirstCopies(
     public void Await(UserEvent job, EventReceipt receipt, FileSet payload, Action answer, Instant now)
     {
         RecordProgress(now);
-        if (_isClosed || _isStalled || !hasOtherHolder(job))
-        {
-            End(receipt.Id);
-            answer();
-            return;
-        }
-
-        if (_waits.Count == 0)
+        if (Waits.Count == 0)
         {
             _progressAt = now;
-            DueAt = now + _interval;
         }
 
-        Wait wait = new(receipt.Id, payload, answer, now + _waitMax);
-        _waits.Add(wait);
-
-        // A member that has got the payload before this agent's start, or from another node, does not fetch it again.
-        if (receipt.IsRepeat && !IsOver(wait, now))
+        PayloadWait wait = new(receipt.Id, payload, now + ClientWaitMax, (_, _) => answer());
+        Begin(wait, now);
+        if (_isClosed || _isStalled || !hasOtherHolder(job))
         {
-            survey(receipt.Id, () => End(receipt.Id), now);
+            EndWaitsFor(receipt.Id, isCopied: false);
+            TellEnded(now);
+        }
+        else if (receipt.IsRepeat && !IsCopied(wait))
+        {
+            // A member that has got the payload before this agent's start, or from another node, does not fetch it.
+            survey(receipt.Id, () => EndWaitsFor(receipt.Id, isCopied: true), now);
         }
     }
 
     /// <summary>The agent ends, and its clients need their answers first.</summary>
-    public void Close()
+    public void Close(Instant now)
     {
         _isClosed = true;
-        while (_waits is [{ } first, ..])
-        {
-            End(first.Job);
-        }
+        EndAll(isCopied: false);
+        TellEnded(now);
     }
 
-    public override void Advance(Instant now)
+    protected override void Review(Instant now)
     {
         RecordProgress(now);
-        _isStalled = now >= _progressAt + _stallTime;
-        foreach (Wait wait in _waits.FindAll(one => IsOver(one, now)))
+        foreach (Wait wait in Waits.Where(IsCopied).ToList())
         {
-            Node.Later(_ => End(wait.Job));
+            EndWaitsFor(wait.Id, isCopied: true);
         }
 
-        DueAt = _waits.Count == 0 ? Instant.Never : now + _interval;
+        _isStalled = now >= _progressAt + _stallTime;
+        if (_isStalled)
+        {
+            EndAll(isCopied: false);
+        }
     }
+
+    // The holders fetch the payload without being asked, and the server of the pieces sees that.
+    protected override CopyCall? Prepare(ByteBuffer request, Instant now) => null;
 
     // A repeat must not be answered before the first request, which needs no more than it does.
-    private void End(EventId job)
-    {
-        while (_waits.Find(one => one.Job == job) is { } wait)
-        {
-            _waits.Remove(wait);
-            wait.Answer();
-        }
-    }
+    private void EndWaitsFor(EventId job, bool isCopied) => End(wait => wait.Id == job, isCopied);
 
     private void RecordProgress(Instant now)
     {
@@ -101,24 +90,8 @@ internal sealed class FirstCopies(
         }
     }
 
-    private bool IsOver(Wait wait, Instant now)
-    {
-        if (_isStalled || now >= wait.EndsAt)
-        {
-            return true;
-        }
+    private bool IsCopied(Wait wait) => ((PayloadWait)wait).Payload.IsDelivered || table.Completions.Contains(wait.Id);
 
-        return wait.Payload.IsDelivered || table.Completions.Contains(wait.Job);
-    }
-
-    private sealed class Wait(EventId job, FileSet payload, Action answer, Instant endsAt)
-    {
-        public EventId Job => job;
-
-        public FileSet Payload => payload;
-
-        public Action Answer => answer;
-
-        public Instant EndsAt => endsAt;
-    }
+    private sealed record PayloadWait(EventId Id, FileSet Payload, Instant Until, Action<bool, Instant> OnEnded)
+        : Wait(Id, Until, OnEnded);
 }

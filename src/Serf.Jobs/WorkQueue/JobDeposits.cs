@@ -23,26 +23,10 @@ namespace Serf.Jobs.WorkQueue;
 internal sealed class JobDeposits(
     NodeContext node, JobTable table, WorkerRegistry registry, IMemberView members, PeerClient peers,
     StoreWriter? writer)
-    : NodePart(node)
+    : CopyWait(node, peers, pauseMax: TimeSpan.FromMilliseconds(256))
 {
-    // A member that lacks the jobs this often in a row may be catching up, or have a full disk.
-    private const int MissCountMax = 8;
-
-    // Below the timeouts of clients.
-    private static readonly TimeSpan _waitMax = TimeSpan.FromSeconds(8);
-
-    // The next member is asked after this time. A later response still counts.
-    private static readonly TimeSpan _responseTime = TimeSpan.FromSeconds(1);
-
-    // Oldest first.
-    private readonly List<Wait> _waits = [];
-
     // Senders begin with different members, and stay with one that confirms.
-    private uint _memberIndex = EventOrigin.HashOf(node.Name.Span);
-    private int _missCount;
-    private Instant _askAt;
-    private long _callNumber;
-    private bool _isCalling;
+    private readonly uint _firstTurn = EventOrigin.HashOf(node.Name.Span);
     private bool _isClosed;
 
     // Many events have the same name as the previous one.
@@ -50,6 +34,8 @@ internal sealed class JobDeposits(
 
     /// <summary>Whether a live member with a working event store answers.</summary>
     public required Predicate<Instant> ReachesStore { get; init; }
+
+    protected override TimeSpan? ResponseTime => TimeSpan.FromSeconds(1);
 
     /// <summary>Whether the event is a job that this node cannot write to its own disk.</summary>
     public bool Concerns(ReadOnlySpan<byte> wireName)
@@ -86,7 +72,7 @@ internal sealed class JobDeposits(
             return new(EventRejectionKind.Overload, StoredDelivery.Stopping);
         }
 
-        if (_waits.Count >= Limits.StoreWaitingCountMax)
+        if (Waits.Count >= Limits.StoreWaitingCountMax)
         {
             return new(EventRejectionKind.Overload, "event queue is full: too many jobs wait for a member's store");
         }
@@ -114,54 +100,69 @@ internal sealed class JobDeposits(
             return;
         }
 
-        Instant now = Node.Swim.Now;
-        Wait wait = new(receipt, !order.Key.IsEmpty, onCompleted, now + _waitMax);
+        bool hasKey = !order.Key.IsEmpty;
         if (_isClosed)
         {
-            wait.End(isStored: false);
+            onCompleted(receipt, Unconfirmed(receipt.Id, hasKey));
             return;
         }
 
-        if (_waits.Count == 0 && !_isCalling)
-        {
-            (_missCount, _askAt) = (0, now);
-        }
-
-        _waits.Add(wait);
-        Schedule();
+        Await(receipt, hasKey, onCompleted, Node.Swim.Now);
     }
 
     /// <summary>Ends all waits, so that no sender waits for a stopped agent.</summary>
-    public void Close()
+    public void Close(Instant now)
     {
         _isClosed = true;
-        Wait[] open = [.. _waits];
-        _waits.Clear();
-        Schedule();
-        Array.ForEach(open, static wait => wait.End(isStored: false));
+        EndAll(isCopied: false);
+        TellEnded(now);
     }
 
-    public override void Advance(Instant now)
+    protected override void Review(Instant now)
     {
         // A disk that works again has taken all that was in memory.
         if (writer is { KeepsInMemory: false })
         {
-            _ = End(static _ => true, isStored: true);
+            EndAll(isCopied: true);
         }
 
         // A job that has run needs no store, and may be gone from it.
-        _ = End(wait => table.Completions.Contains(wait.Id), isStored: true);
-        _ = End(wait => wait.Until <= now, isStored: false);
-        if (_waits.Count > 0 && _askAt <= now)
-        {
-            Ask(now);
-        }
-
-        Schedule();
+        _ = End(wait => table.Completions.Contains(wait.Id), isCopied: true);
     }
 
-    public override void Verify() =>
-        Invariant.Holds(_waits.Count == 0 || DueAt != Instant.Never, "a client will get its answer");
+    protected override CopyCall? Prepare(ByteBuffer request, Instant now)
+    {
+        List<ClusterMember> stores =
+            members.FindOthers(static member => member is { Status: MemberStatus.Alive, AnnouncesStore: true });
+        if (stores.Count == 0)
+        {
+            return null;
+        }
+
+        request.WriteByte((byte)SerfMessageType.StoreRequest);
+        new StoreRequest
+        {
+            Token = StoreRequest.SyncToken,
+            From = Waits.Min(static wait => wait.Id.Time),
+            To = Waits.Max(static wait => wait.Id.Time) + 1,
+            Node = Node.Name.Span,
+        }.Write(request);
+        return new CopyCall(stores[(int)((_firstTurn + Turn) % stores.Count)], (outcome, _) =>
+        {
+            HashSet<ulong> ids = IdsIn(outcome.Response is { } response ? response.Written : []);
+            return End(wait => ids.Contains(wait.Id.Mixed), isCopied: true);
+        });
+    }
+
+    // Only a key makes the repeat safe.
+    private static EventRejection Unconfirmed(EventId job, bool hasKey)
+    {
+        string text = $"job {job} is sent, but it is not on this node's disk, and no member has confirmed that it "
+            + "stores it. ";
+        return hasKey
+            ? new(EventRejectionKind.Unwritten, text + "Send it again with the same key")
+            : new(EventRejectionKind.Unconfirmed, text + "It may still run, so a repeat may run it twice");
+    }
 
     /// <returns>The <see cref="EventId.Mixed"/> of the events in a member's response.</returns>
     private static HashSet<ulong> IdsIn(ReadOnlySpan<byte> message)
@@ -198,102 +199,15 @@ internal sealed class JobDeposits(
         return Concerns(order.WireName.Span);
     }
 
-    private bool IsAwaited(EventId job) => _waits.Exists(wait => wait.Id == job);
+    private bool IsAwaited(EventId job) => Waits.Any(wait => wait.Id == job);
 
-    private void Schedule() => DueAt = _waits.Count == 0 ? Instant.Never : Instant.Min(_askAt, _waits[0].Until);
-
-    /// <returns>Whether any wait has ended.</returns>
-    private bool End(Predicate<Wait> isOver, bool isStored)
+    // A method of its own, so that other events allocate no closure.
+    private void Await(
+        EventReceipt receipt, bool hasKey, Action<EventReceipt, EventRejection?> onCompleted, Instant now)
     {
-        List<Wait> ended = _waits.FindAll(isOver);
-        if (ended.Count == 0)
-        {
-            return false;
-        }
+        Begin(new Wait(receipt.Id, now + ClientWaitMax, Answer), now);
 
-        _waits.RemoveAll(isOver);
-        Node.Later(_ => ended.ForEach(wait => wait.End(isStored)));
-        return true;
-    }
-
-    private void Ask(Instant now)
-    {
-        if (_isCalling)
-        {
-            _memberIndex++;
-        }
-
-        ulong first = ulong.MaxValue;
-        ulong last = 0;
-        foreach (Wait wait in _waits)
-        {
-            (first, last) = (Math.Min(first, wait.Id.Time), Math.Max(last, wait.Id.Time));
-        }
-
-        using ByteBuffer message = new();
-        message.WriteByte((byte)SerfMessageType.StoreRequest);
-        new StoreRequest { Token = StoreRequest.SyncToken, From = first, To = last + 1, Node = Node.Name.Span }
-            .Write(message);
-        List<ClusterMember> stores =
-            members.FindOthers(static member => member is { Status: MemberStatus.Alive, AnnouncesStore: true });
-        long number = ++_callNumber;
-        (_isCalling, _askAt) = (true, now + _responseTime);
-        if (stores.Count == 0
-            || !peers.Call(stores[(int)(_memberIndex % stores.Count)], message.Written, now, OnOutcome))
-        {
-            Pause(hasResponse: false, now);
-        }
-
-        void OnOutcome(PeerOutcome outcome, Instant at) => Handle(number, outcome.Response, at);
-    }
-
-    /// <param name="response">Null if the call has failed.</param>
-    private void Handle(long number, ByteBuffer? response, Instant now)
-    {
-        HashSet<ulong> ids = IdsIn(response is null ? [] : response.Written);
-        response?.Dispose();
-        bool hasConfirmed = End(wait => ids.Contains(wait.Id.Mixed), isStored: true);
-        if (number == _callNumber && hasConfirmed)
-        {
-            (_isCalling, _missCount, _askAt) = (false, 0, now);
-        }
-        else if (number == _callNumber)
-        {
-            Pause(response is not null, now);
-        }
-
-        Schedule();
-    }
-
-    // The first call may overtake its job, so the pauses begin with two milliseconds.
-    private void Pause(bool hasResponse, Instant now)
-    {
-        _isCalling = false;
-        _missCount++;
-        _askAt = now + TimeSpan.FromMilliseconds(1 << Math.Min(_missCount, MissCountMax));
-        if (!hasResponse || _missCount >= MissCountMax)
-        {
-            _memberIndex++;
-        }
-    }
-
-    private sealed class Wait(
-        EventReceipt receipt, bool hasKey, Action<EventReceipt, EventRejection?> onCompleted, Instant until)
-    {
-        public EventId Id => receipt.Id;
-
-        public Instant Until => until;
-
-        public void End(bool isStored) => onCompleted(receipt, isStored ? null : Unconfirmed());
-
-        // Only a key makes the repeat safe.
-        private EventRejection Unconfirmed()
-        {
-            string text = $"job {Id} is sent, but it is not on this node's disk, and no member has confirmed that it "
-                + "stores it. ";
-            return hasKey
-                ? new(EventRejectionKind.Unwritten, text + "Send it again with the same key")
-                : new(EventRejectionKind.Unconfirmed, text + "It may still run, so a repeat may run it twice");
-        }
+        void Answer(bool isStored, Instant _) =>
+            onCompleted(receipt, isStored ? null : Unconfirmed(receipt.Id, hasKey));
     }
 }

@@ -222,10 +222,11 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue, IQueueDirecto
         new(Node, _table, _registry, members, peers, writer) { ReachesStore = reachesStore };
 
     public LargeJobSender NewLargeJobSender(
-        FileExchange files, Predicate<UserEvent> hasOtherHolder, CopySurvey survey, OrderSender send) =>
+        FileExchange files, PeerClient peers, Predicate<UserEvent> hasOtherHolder, CopySurvey survey,
+        OrderSender send) =>
         new(Node, _table, _registry, _marker, files.Store, send)
         {
-            FirstCopies = new(Node, _table, files.Server, hasOtherHolder, survey),
+            FirstCopies = new(Node, peers, _table, files.Server, hasOtherHolder, survey),
         };
 
     /// <summary>Tells the node the host's handlers, which decide what is a job. Also before the start.</summary>
