@@ -104,8 +104,7 @@ internal enum HelloTraits
     /// <summary>The node has no event store, but stores the votes of <c>serf once</c>.</summary>
     HasOnlyVotes = 256,
 
-    /// <summary>The hello has <see cref="JobHello.HandledFrom"/> in place of the sum of unhandled events.</summary>
-    HasHandledFrom = 512,
+    // Release 2.0 always sets 512, so that must get no other meaning.
 
     /// <summary>The node waits for the workers from before its restart, unless it is <see cref="Current"/>.</summary>
     MissesWorkers = 1024,

@@ -434,9 +434,6 @@ internal sealed class WorkerRegistry(
 
     public JobHello HelloFor(QueuePeer peer, HelloTraits further, Instant now)
     {
-        // Release 1.24 reads the time only with this trait.
-        further |= HelloTraits.HasHandledFrom;
-
         // Packets can overtake the state of a join. Until that arrives, the clock is before all the cluster's events.
         ulong handledFrom = Math.Max(_gainedAt, eventState.ContactedAt);
         if (!eventState.IsContacted && _named.Count > 0 && peer != peers.Self)
