@@ -9,7 +9,6 @@ using Serf.Hosts.History;
 using Serf.Jobs.Rpc;
 using Serf.Once;
 using Serf.Primitives;
-using Serf.Rpc.Server;
 
 namespace Serf.Hosts;
 

@@ -2,7 +2,6 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Persistence;
 using Serf.Deploys.Kept;
 using Serf.Primitives;
-using Serf.Wire.Messages;
 
 namespace Serf.Hosts;
 

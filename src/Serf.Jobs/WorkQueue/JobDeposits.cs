@@ -8,7 +8,6 @@ using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
-using Serf.Swim.PushPull;
 using Serf.Wire.Framing;
 using Serf.Wire.Messages;
 

@@ -8,7 +8,6 @@ using Serf.Native.Node;
 using Serf.Primitives;
 using Serf.Rpc.Server;
 using Serf.Swim;
-using Serf.Wire.Messages;
 
 namespace Serf.Native.Memory;
 

@@ -8,9 +8,7 @@ using Serf.Cluster.Results;
 using Serf.Deploys.Runs;
 using Serf.Hosts;
 using Serf.Jobs.Handlers;
-using Serf.Jobs.Rpc;
 using Serf.Primitives;
-using Serf.Primitives.Diagnostics;
 
 namespace Serf.Native.Memory;
 

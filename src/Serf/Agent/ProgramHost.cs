@@ -10,7 +10,6 @@ using Serf.Agent.Logging;
 using Serf.Agent.Store;
 using Serf.Cluster;
 using Serf.Cluster.Members;
-using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
 using Serf.Host;

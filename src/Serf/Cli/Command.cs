@@ -4,7 +4,6 @@ using System.IO;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
-using Serf.Cluster.Rpc;
 using Serf.Deploys.Cli.Rollouts;
 using Serf.Primitives;
 using Serf.Primitives.Text;

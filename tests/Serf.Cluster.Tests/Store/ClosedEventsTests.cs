@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster.Rpc;
 using Serf.Fixtures;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;

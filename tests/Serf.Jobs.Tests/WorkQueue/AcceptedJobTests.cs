@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Health;
 using Serf.Cluster.Members;
-using Serf.Cluster.Rpc;
 using Serf.Fixtures;
 using Serf.Jobs.Alarms;
 using Serf.Jobs.WorkQueue;

@@ -4,7 +4,6 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
-using Serf.Cluster.Rpc;
 using Serf.Cluster.Signing;
 using Serf.Fixtures;
 using Serf.Jobs.WorkQueue;

@@ -9,7 +9,6 @@ using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Rpc;
-using Serf.Core.Tests.Rpc;
 using Serf.Fixtures;
 using Serf.Jobs.Handlers;
 using Serf.Jobs.WorkQueue;

@@ -1,5 +1,4 @@
 using System.Collections.Generic;
-using Serf.Deploys;
 
 namespace Serf.Cluster.Health;
 

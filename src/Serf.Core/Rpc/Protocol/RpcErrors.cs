@@ -1,5 +1,4 @@
 using System;
-using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Marks;
 using Serf.Cluster.Rpc;

@@ -1,7 +1,6 @@
 using System.Collections.Generic;
 using Serf.Cluster.Members;
 using Serf.Cluster.Rpc;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Client;
 

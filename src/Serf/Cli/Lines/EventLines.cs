@@ -6,7 +6,6 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Rpc;
 using Serf.Jobs.Cli;
 using Serf.Primitives;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Lines;
 

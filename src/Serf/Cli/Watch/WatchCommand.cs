@@ -7,7 +7,6 @@ using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cluster.Members;
-using Serf.Cluster.Rpc;
 using Serf.Linux.Processes;
 using Serf.Rpc.Protocol;
 

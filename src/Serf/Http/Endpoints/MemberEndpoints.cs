@@ -4,7 +4,6 @@ using System.Globalization;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Members;
-using Serf.Cluster.Rpc;
 using Serf.Coordinates;
 using Serf.Deploys.Http;
 using Serf.Formats.Json;

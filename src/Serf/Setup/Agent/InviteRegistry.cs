@@ -7,7 +7,6 @@ using Serf.Agent.Signing;
 using Serf.Agent.State;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
-using Serf.Cluster.Signing;
 using Serf.Host;
 using Serf.Hosts;
 using Serf.Primitives;

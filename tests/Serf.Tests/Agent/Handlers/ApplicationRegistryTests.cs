@@ -4,7 +4,6 @@ using System.IO;
 using System.Linq;
 using System.Threading.Tasks;
 using Serf.Agent.Handlers;
-using Serf.Cli;
 using Serf.Cluster.Handlers;
 using Serf.Host;
 using Serf.Hosts;

@@ -6,7 +6,6 @@ using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Marks;
 using Serf.Cluster.Store.Format;
-using Serf.Host;
 using Serf.Hosts.History;
 using Serf.Http.Endpoints;
 using Serf.Primitives;

@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.History;
-using Serf.Host;
 using Serf.Hosts.History;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;

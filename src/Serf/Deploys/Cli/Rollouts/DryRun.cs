@@ -16,7 +16,6 @@ using Serf.Formats.Json;
 using Serf.Jobs;
 using Serf.Primitives;
 using Serf.Primitives.Text;
-using Serf.Rpc.Protocol;
 
 namespace Serf.Deploys.Cli.Rollouts;
 
