@@ -107,8 +107,10 @@ internal sealed class MinorityGuard(
         }
 
         _logged = Pause;
+
+        // Only an operator can end the pause for an old member.
         node.Log.Write(
-            LogLevel.Info,
+            Pause == peers.OldMemberObstacle ? LogLevel.Warn : LogLevel.Info,
             Pause.Length == 0 ? "serf: Work queue resumed" : $"serf: Work queue paused {Pause}");
     }
 

@@ -187,6 +187,11 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
         Failure = "Error: ";
         string canceled = IdToCancel(context);
         using RpcClient client = AwaitAgent(context);
+        if (_ephemeral.Value)
+        {
+            AgentCheck.Require(client, "-ephemeral");
+        }
+
         int uses = _list.Value || _cancel.IsSet ? 0 : (int)_uses.Value;
         InviteReply reply = client.Invite(
             new InviteRequest(uses, _expires.Value, _address.Value, canceled) { IsEphemeral = _ephemeral.Value });
