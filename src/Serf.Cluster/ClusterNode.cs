@@ -21,6 +21,7 @@ using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Swim;
 using Serf.Wire.Messages;
+using static Serf.Cluster.NodeContext;
 
 namespace Serf.Cluster;
 
@@ -491,8 +492,6 @@ internal abstract partial class ClusterNode
         return new UserEventState(
             new EventBuffer(options.EventBufferCount, (keys.NextUInt64(), keys.NextUInt64())));
     }
-
-    internal static string Text(ulong value) => NodeContext.Text(value);
 
     /// <summary>Ends the construction. Call this once.</summary>
     /// <param name="extensions">They advance, and hear of everything, in this order.</param>

@@ -56,8 +56,11 @@ internal sealed class JobsExtension : INodeExtension
         _delayedSender = WorkQueue.NewDelayedSender(_parts.Events.Processor, _keyedSender);
         _deposits = WorkQueue.NewDeposits(_parts.Members, _parts.Peers, writer, ReachesStore);
         Ends = new JobEndWaits(_context, WorkQueue.IsOpen);
-        WorkQueue.OnJobChanged = (id, _) => Ends.OnJobChanged(id);
-        WorkQueue.OnJobChanged += results.OnChanged;
+        WorkQueue.OnJobChanged = (id, now) =>
+        {
+            results.OnChanged(id, now);
+            Ends.OnJobChanged(id);
+        };
     }
 
     /// <summary>The work queue, for the host and its <c>one:</c> handlers.</summary>

@@ -64,8 +64,12 @@ internal sealed class DeployReports(DeploysExtension deploys) : IReportRules
         return entry.Event.IsKeptRecord ? DescribeRecord(entry.Event) : null;
     }
 
-    public EventReport Complete(EventRuns entry, EventReport report) =>
-        WithVerdict(entry, report) with { IsPlanned = entry.Event.Rollout != default || entry.Event.Keep is not null };
+    public EventReport Complete(EventRuns entry, EventReport report)
+    {
+        bool isPlanned = entry.Event.Rollout != default || entry.Event.Keep is not null;
+        EventReport judged = WithVerdict(entry, report);
+        return judged.IsPlanned == isPlanned ? judged : judged with { IsPlanned = isPlanned };
+    }
 
     public string? RefusalOfRetry(UserEvent userEvent) => Runs(userEvent) ? "a command is never repeated" : null;
 

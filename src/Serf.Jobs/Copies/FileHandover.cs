@@ -146,7 +146,9 @@ internal sealed class FileHandover(
         if (_sendingCount == 0 || now >= _sendingUntil)
         {
             _isLeaveWaiting = false;
-            EndAll(isCopied: !Unconfirmed().Any());
+
+            // The host asks for UnconfirmedCount, because members may have refused some files.
+            EndAll(isCopied: false);
         }
 
         return null;

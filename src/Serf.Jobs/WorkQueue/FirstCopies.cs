@@ -64,9 +64,9 @@ internal sealed class FirstCopies(
     protected override void Review(Instant now)
     {
         RecordProgress(now);
-        foreach (Wait wait in Waits.Where(IsCopied).ToList())
+        foreach (Wait wait in Waits.Where(one => IsCopied(one) || one.Until <= now).ToList())
         {
-            EndWaitsFor(wait.Id, isCopied: true);
+            EndWaitsFor(wait.Id, IsCopied(wait));
         }
 
         _isStalled = now >= _progressAt + _stallTime;
