@@ -31,10 +31,10 @@ internal sealed class GracefulLeave(AgentHost host)
     private bool _hasClosedEvents;
 
     /// <summary>A client has asked for the first leave.</summary>
-    public event Action? Retiring;
+    public Action? Retiring { get; set; }
 
     /// <summary>That leave has ended, and the agent must shut down.</summary>
-    public event Action? Retired;
+    public Action? Retired { get; set; }
 
     /// <summary>See <see cref="Jobs.JobsExtension.StrandedWork"/>. Any thread may read it after the shutdown.</summary>
     public string? StrandedWork { get; private set; }

@@ -127,12 +127,7 @@ internal sealed class SerfAgent
         _effects = new NodeEffects(sockets, _mailbox, log, metrics) { AlwaysPolls = options.Get(Settings.UdpPolling) };
         _rpcPort = new RpcPort(options);
         _loop = new NodeLoop(_mailbox);
-        HostSetup setup = new(
-            serfOptions, options.ToSwimOptions(_advertise, Bound.Port, keyring, _loop.Entropy), _effects)
-        {
-            Snapshot = _snapshot?.Log,
-            Files = _store is null ? null : new FileDirectory(options, _mailbox, () => Handlers.FirstNeeded),
-        };
+        HostSetup setup = NewSetup(serfOptions, keyring);
         _host = new ProgramHost(
             options, _loop, setup, _store, gate, log, notices, Bound.Port, host => NewHandlers(host, runOnDisk));
         (_node, _joins) = (_host.Node, _host.Joins);
@@ -150,8 +145,7 @@ internal sealed class SerfAgent
         AgentStats stats = new(options, _node, _effects, Handlers, LiveSettings, HasStore);
         _api = new ProgramApi(options, _host, _tags, LiveSettings, ReloadRequests, stats, log);
         new AgentFaults(_host, LiveSettings, metrics).Start();
-        _host.Invites = InviteRegistry.Open(options, () => LiveSettings.Protection, keyring, _host, log);
-        _effects.Intercept = keyring is null ? null : new InviteServer(_host.Invites, _mailbox).Intercept;
+        OpenInvites(keyring);
         MemberFile.Open(options.Config, _node, files, NewDiskRunner("members"));
     }
 
@@ -499,6 +493,19 @@ internal sealed class SerfAgent
         {
             _log.Write(LogLevel.Err, "agent: The disk is too slow: the last user events may run without an answer");
         }
+    }
+
+    private HostSetup NewSetup(SerfOptions serfOptions, Keyring? keyring) =>
+        new(serfOptions, _options.ToSwimOptions(_advertise, Bound.Port, keyring, _loop.Entropy), _effects)
+        {
+            Snapshot = _snapshot?.Log,
+            Files = _store is null ? null : new FileDirectory(_options, _mailbox, () => Handlers.FirstNeeded),
+        };
+
+    private void OpenInvites(Keyring? keyring)
+    {
+        _host.Invites = InviteRegistry.Open(_options, () => LiveSettings.Protection, keyring, _host, _log);
+        _effects.Intercept = keyring is null ? null : new InviteServer(_host.Invites, _mailbox).Intercept;
     }
 
     private void WatchInviter()

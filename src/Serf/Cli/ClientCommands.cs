@@ -24,7 +24,7 @@ internal static class ClientCommands
         return all;
     }
 
-    private static EventExtension[] EventExtensions(FlagSet flags) => [new RolloutEvents(flags), new JobEvents(flags)];
+    private static EventExtension[] EventExtensions(FlagSet flags) => [new RolloutEvents(flags), new JobFlags(flags)];
 
     private static CommandEntry[] Entries() =>
     [

@@ -18,8 +18,8 @@ public sealed partial class LayeringTests
 
     private static readonly string[] _cluster =
     [
-        "Persistence", "History", "Signing", "Members", "Delivery", "Gossip", "Snapshot", "Store", "Events", "PushPull",
-        "Queries", "Keys", "Reconnect", "Operations", "Files", "Handlers", "Health", "Results", "Rpc",
+        "Marks", "Persistence", "History", "Signing", "Members", "Delivery", "Gossip", "Snapshot", "Store", "Events",
+        "PushPull", "Queries", "Keys", "Reconnect", "Operations", "Files", "Handlers", "Health", "Results", "Rpc",
     ];
 
     private static readonly string[] _platform = ["Platform", "Linux", "Net", "Host"];

@@ -86,16 +86,18 @@ internal static partial class Rules
             : [$"{file.Path}:1: the namespace must be {expected}, for the whole file"];
     }
 
-    /// <summary>A class that is neither sealed nor static nor abstract in any of its parts.</summary>
+    /// <summary>A class that is neither sealed nor static nor abstract in any of its parts, and has no derived class.</summary>
     public static IEnumerable<string> OpenClasses(IReadOnlyList<SourceFile> files)
     {
+        HashSet<string> bases =
+            [.. files.SelectMany(file => BaseClass().Matches(file.Code)).Select(match => match.Groups["name"].Value)];
         return files
             .SelectMany(file => ClassDeclaration().Matches(file.Code).Select(match => (
                 Name: match.Groups["name"].Value,
                 Closed: Closing().IsMatch(match.Groups["modifiers"].Value),
                 Place: $"{file.Path}:{file.LineOf(match.Index)}: class {match.Groups["name"].Value} is not sealed")))
             .GroupBy(declaration => declaration.Name)
-            .Where(parts => !parts.Any(part => part.Closed))
+            .Where(parts => !parts.Any(part => part.Closed) && !bases.Contains(parts.Key))
             .Select(parts => parts.First().Place);
     }
 
@@ -137,7 +139,10 @@ internal static partial class Rules
 
     private static IEnumerable<string> NamesOf(SourceFile file)
     {
-        return TypeDeclaration().Matches(file.Code).Concat(Extension().Matches(file.Code))
+        IEnumerable<Match> extensionMembers = file.Code.Contains("\n    extension(", StringComparison.Ordinal)
+            ? ExtensionMember().Matches(file.Code)
+            : [];
+        return TypeDeclaration().Matches(file.Code).Concat(Extension().Matches(file.Code)).Concat(extensionMembers)
             .Select(match => match.Groups["name"].Value);
     }
 
@@ -192,12 +197,18 @@ internal static partial class Rules
     [GeneratedRegex(@"\b(sealed|static|abstract)\b")]
     private static partial Regex Closing();
 
+    [GeneratedRegex(@"\bclass \w+(?:\([^)]*\))?\s*: (?<name>\w+)")]
+    private static partial Regex BaseClass();
+
     [GeneratedRegex(
         @"\b(?:class|struct|interface|enum|record|delegate[ \t]+\S+)[ \t]+(?:struct[ \t]+|class[ \t]+)?(?<name>[A-Z]\w*)")]
     private static partial Regex TypeDeclaration();
 
     [GeneratedRegex(@"\bstatic\b[^;{}=]*?\b(?<name>\w+)(?:<[^>(]*>)?\(\s*(?:ref )?this\b")]
     private static partial Regex Extension();
+
+    [GeneratedRegex(@"^        public [^=(\n]+ (?<name>\w+)(?:\(| =>)", RegexOptions.Multiline)]
+    private static partial Regex ExtensionMember();
 
     [GeneratedRegex(@"\b[A-Za-z_]\w*\b")]
     private static partial Regex Word();

@@ -215,6 +215,7 @@ public sealed class TidyTests
     [InlineData("internal static partial class A", 0)]
     [InlineData("internal partial class A { }\ninternal sealed partial class A", 0)]
     [InlineData("public abstract class A", 0)]
+    [InlineData("internal class A(int b);\ninternal sealed class C(int b)\n    : A(b);", 0)]
     public void An_open_class_is_found(string text, int complaints)
     {
         Assert.Equal(complaints, Rules.OpenClasses([Core("Wire/A.cs", text)]).Count());

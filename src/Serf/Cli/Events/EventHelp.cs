@@ -36,7 +36,7 @@ internal static class EventHelp
                                     node that comes back later skips the event.
                                     Default: no limit; 24h with -sign; or
                                     event_store_age if serf signs by itself.
-        {{JobEvents.Help}}
+        {{JobFlags.Help}}
         {{SignFlag.AutomaticHelp}}
         {{DryRun.Help}}
 

@@ -1,16 +1,17 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.History;
+using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
-namespace Serf.Cluster.Marks;
+namespace Serf.Cluster;
 
 /// <summary>
-/// The reserved tags of an <see cref="EventTarget"/>, which say more than which nodes are meant. This directory is the
-/// one place that knows their bytes, because the event store and the files of every node must read them. The path of
-/// an event asks only for what follows from them, such as <see cref="MayCoalesce"/>.
+/// The reserved tags of an <see cref="EventTarget"/>, which say more than which nodes are meant. The directory
+/// <c>Marks</c> has their bytes, because the event store and the files of every node must read them. The path of an
+/// event asks only for what follows from them, such as <see cref="MayCoalesce"/>.
 /// </summary>
 internal sealed record EventMarks
 {
@@ -141,12 +142,36 @@ internal sealed record EventMarks
     /// <returns>The other target with these marks.</returns>
     public EventTarget AddTo(EventTarget target)
     {
-        target = Rollout == default ? target : target.With(RolloutMark.TagName, RolloutMark.TagValue(Rollout));
-        target = Plan is null ? target : target.With(BatchPlan.TagName, Plan.TagValue);
-        target = Files is null ? target : target.With(Files);
-        target = IsDelayed ? target.With(JobDelay.TagName, JobDelay.TagValue(Delay)) : target;
-        target = Keep is null ? target : target.With(KeepMark.TagName, Keep.TagValue);
-        target = Details is null ? target : target.With(KeptDetails.TagName, Details.TagValue);
+        if (Rollout != default)
+        {
+            target = target.With(RolloutMark.TagName, RolloutMark.TagValue(Rollout));
+        }
+
+        if (Plan is not null)
+        {
+            target = target.With(BatchPlan.TagName, Plan.TagValue);
+        }
+
+        if (Files is not null)
+        {
+            target = target.With(Files);
+        }
+
+        if (IsDelayed)
+        {
+            target = target.With(JobDelay.TagName, JobDelay.TagValue(Delay));
+        }
+
+        if (Keep is not null)
+        {
+            target = target.With(KeepMark.TagName, Keep.TagValue);
+        }
+
+        if (Details is not null)
+        {
+            target = target.With(KeptDetails.TagName, Details.TagValue);
+        }
+
         return Command is null ? target : target.With(RemoteCommand.TagName, Command.TagValue);
     }
 

@@ -14,7 +14,7 @@ using Serf.Rpc.Protocol;
 namespace Serf.Jobs.Cli;
 
 /// <summary>What <c>serf event</c> does for a job: its key, its delay, and the hints about its queue.</summary>
-internal sealed class JobEvents(FlagSet flags) : EventExtension
+internal sealed class JobFlags(FlagSet flags) : EventExtension
 {
     public const string Help = """
           -key=KEY                  Do not send the job if one with this queue, key and
