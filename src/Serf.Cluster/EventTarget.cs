@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
 using Serf.Cluster.Queries;
 using Serf.Primitives;
