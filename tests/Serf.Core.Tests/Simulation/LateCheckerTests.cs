@@ -37,7 +37,7 @@ public sealed class LateCheckerTests
     [Fact]
     public void A_node_that_gives_up_a_name_which_is_its_own_is_found()
     {
-        ISerfEffects effects = new SimHost(new SimWorld(1), 0, Address(1), Tags.Empty, 1);
+        ISerfEffects effects = new SimHost(new SimWorld(1), 0, Address(1), Tags.Empty, 1).Wiring;
 
         Assert.Throws<SimFailureException>(effects.NameLost);
     }
@@ -58,7 +58,7 @@ public sealed class LateCheckerTests
     [Fact]
     public void Seeds_that_are_asked_of_a_host_without_any_are_found()
     {
-        ISerfEffects effects = new SimHost(World(options => !options.Serf.HasSeeds), 0, Address(1), Tags.Empty, 1);
+        ISerfEffects effects = new SimHost(World(options => !options.Serf.HasSeeds), 0, Address(1), Tags.Empty, 1).Wiring;
 
         Assert.Throws<SimFailureException>(effects.SeedsWanted);
     }

@@ -58,7 +58,7 @@ public sealed class SnapshotCheckerTests
     public void An_event_that_was_recorded_in_an_earlier_life_is_found_when_it_comes_again()
     {
         SimHost host = BackFrom("clock: 5\nevent-clock: 6\nquery-clock: 7\n");
-        ISerfEffects effects = host;
+        ISerfEffects effects = host.Wiring;
 
         effects.Deliver(new UserEvent(7, ByteString.FromText("deploy"), [], coalesce: false));
         SimFailureException again = Assert.Throws<SimFailureException>(() => effects.Deliver(
@@ -70,7 +70,7 @@ public sealed class SnapshotCheckerTests
     [Fact]
     public void A_query_that_was_recorded_in_an_earlier_life_is_found_when_it_comes_again()
     {
-        ISerfEffects effects = BackFrom("clock: 5\nevent-clock: 6\nquery-clock: 7\n");
+        ISerfEffects effects = BackFrom("clock: 5\nevent-clock: 6\nquery-clock: 7\n").Wiring;
         QueryEvent old = new(
             7, 1, ByteString.FromText("load"), [], SimHost.NameOf(1), default, 0, Instant.Never);
 

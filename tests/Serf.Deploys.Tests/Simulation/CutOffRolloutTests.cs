@@ -76,6 +76,7 @@ public sealed class CutOffRolloutTests
         RollOut(Entry, Missed);
 
         Away.ClockError = -(long)TimeSpan.FromHours(1).TotalMilliseconds;
+        Away.ClientsShareClock = true;
         _cluster.Isolate([Away.Slot], seconds: 45);
         _cluster.Start(Away);
         _cluster.Run(1);

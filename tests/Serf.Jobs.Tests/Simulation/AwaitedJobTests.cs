@@ -112,7 +112,7 @@ public sealed class AwaitedJobTests
         List<EventReport> reports = [];
 
         Sender.Enter(_ => Sender.Results.Report(id, reports.Add));
-        _cluster.Run(_prompt.TotalSeconds);
+        _cluster.RunUntil(() => reports.Count == 0 ? "there is no report" : null, seconds: 1);
 
         Assert.Equal(RunState.NoHandler, Assert.Single(reports).State);
         Assert.Equal(before, jobs.VisitCount);

@@ -6,18 +6,16 @@ using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Results;
-using Serf.Cluster.Store.Pipeline;
 using Serf.Deploys.Runs;
 using Serf.Hosts;
 using Serf.Jobs.Handlers;
 using Serf.Primitives;
-using Serf.Primitives.Diagnostics;
 using Serf.Simulation.Handlers;
 
 namespace Serf.Simulation.Agents;
 
 /// <summary>The thread of the handlers and commands of a <see cref="SimAgent"/>.</summary>
-internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost, IJobObserver
+internal sealed class AgentHandlers : HandlerCallbacks, IAgentHandlers, IHandlerHost, ICommandHost, IJobObserver
 {
     private static readonly TimeSpan _orphanPollTime = TimeSpan.FromMilliseconds(1);
 
@@ -33,6 +31,7 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
     private int _syncCount;
 
     public AgentHandlers(SimAgent agent)
+        : base(agent.Wiring)
     {
         (_agent, _end) = (agent, agent.Store?.Events.End ?? 0);
         _inbox = Lane.ToThread(World, agent.Host);
@@ -50,6 +49,9 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
     }
 
     public AgentProcesses Processes { get; }
+
+    /// <summary>The runs of jobs that have called <c>serf leave</c>, until the thread looks for them.</summary>
+    public Queue<SimRun> Leavers { get; } = [];
 
     public HandlerMatcher Matcher { get; private set; } = new([], hasStore: false);
 
@@ -79,7 +81,7 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
 
     private SimWorld World => Cluster.World;
 
-    public void Configure(List<HandlerRule> rules)
+    public void Configure(IReadOnlyList<HandlerRule> rules)
     {
         ulong end = _end;
         Matcher = new HandlerMatcher(rules, hasStore: _agent.Store is not null);
@@ -131,6 +133,21 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
         Action<HandlerInvocation> take = isMerging ? _scheduler.Merging : Accept;
         Post(() => take(invocation));
         return true;
+    }
+
+    public void BeginLeave(Action<JobLease> onJob, Action<EventId> onCommand) => Post(() =>
+    {
+        Deploys.Commands.IsClosed = true;
+        while (Leavers.TryDequeue(out SimRun? run))
+        {
+            ((HandlerQueue)run.Script).MarkLeaving(hasRead: true).ForEach(onJob);
+        }
+    });
+
+    public void EndJobs()
+    {
+        Post(() => Jobs.IsEnding = true);
+        _agent.OnJobsFinished();
     }
 
     OutputHolder? IHandlerThread.HolderOf(EventId id) => null;
@@ -186,19 +203,11 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
         }));
     }
 
-    void IHandlerObserver.Report(LogLevel level, string text) => ((ILog)_agent.Host).Write(level, text);
-
     void IHandlerObserver.Respond(QueryEvent query, byte[] output) => _agent.Host.Require("a handler answers a query");
 
-    void IHandlerObserver.Drained() => _agent.Note("has drained its handlers");
+    public override void Drained() => _agent.Note("has drained its handlers");
 
-    void IHandlerObserver.Ended(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver) =>
-        End(invocation, command, outcome, isOver);
-
-    void IHandlerObserver.Dropped(HandlerInvocation invocation, string command, string reason) =>
-        End(invocation, command, new RunOutcome(reason), isOver: true);
-
-    void IHandlerObserver.ReadStored(StoredEventQueue queue, ulong position) => ((IStoreRunner)_agent.Store!).ReadFrom(
+    public override void ReadStored(StoredEventQueue queue, ulong position) => _agent.Store!.Read(
         position,
         (events, next, lostCount) =>
         {
@@ -206,41 +215,40 @@ internal sealed class AgentHandlers : IHandlerThread, IHandlerHost, ICommandHost
             _agent.Link.Fill(queue, events, next, lostCount);
         });
 
-    void IHandlerObserver.RunOnDisk(Action work) => _agent.Store!.RunSynced(work);
+    void IHandlerObserver.RunOnDisk(Action work) => _agent.Store!.Run(work);
 
     void IHandlerObserver.RunInBackground(Action work) => _background.Post(work);
 
-    void IHandlerObserver.RunOnNode(Action<Instant> work) => _agent.Post(work);
+    public override void RunOnWorkQueue(Action<IWorkQueue, Instant> work) => _agent.Post(now => work(_workQueue, now));
 
-    void IJobObserver.RunOnWorkQueue(Action<IWorkQueue, Instant> work) => _agent.Post(now => work(_workQueue, now));
-
-    void IHandlerObserver.ClaimFiles(FileClaim claim)
+    public override void ClaimFiles(FileClaim claim)
     {
         string handler = _scheduler.Table.Queues.FirstOrDefault(queue => queue.Claim == claim)?.Command ?? "";
         Cluster.Tell(observer => observer.OnFilesClaimed(_agent, claim, handler));
-        _agent.Post(now => _agent.Host.Serf.Files.Claim(claim, now));
+        base.ClaimFiles(claim);
     }
 
-    void IHandlerObserver.ReleaseFiles(FileClaim claim) =>
-        _agent.Post(now => _agent.Host.Serf.Files.Release(claim, now));
+    protected override void OnEnded(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver)
+    {
+        if (invocation.Event is UserEvent userEvent)
+        {
+            Observe(userEvent, invocation, command, outcome, isOver);
+        }
+
+        base.OnEnded(invocation, command, outcome, isOver);
+    }
+
+    private void Observe(UserEvent userEvent, HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
+    {
+        _agent.Note($"ends {userEvent.Name} {userEvent.Id}: {outcome.Failure ?? "ok"}{(isOver ? "" : ", for now")}");
+        Machine.Outputs.Of(userEvent.Id).NoteResult(RunResults.Of(invocation, handler, outcome, isOver, WallTime));
+        Cluster.Tell(observer => observer.OnOutcome(_agent, invocation, handler, outcome, isOver));
+    }
 
     private void Accept(HandlerInvocation invocation)
     {
         Machine.Scripts?.Checker.OnArrival(invocation.Event);
         _scheduler.Accept(invocation);
-    }
-
-    private void End(HandlerInvocation invocation, string handler, RunOutcome outcome, bool isOver)
-    {
-        if (invocation.Event is not UserEvent userEvent)
-        {
-            return;
-        }
-
-        _agent.Note($"ends {userEvent.Name} {userEvent.Id}: {outcome.Failure ?? "ok"}{(isOver ? "" : ", for now")}");
-        Machine.Outputs.Of(userEvent.Id).NoteResult(RunResults.Of(invocation, handler, outcome, isOver, WallTime));
-        Cluster.Tell(observer => observer.OnOutcome(_agent, invocation, handler, outcome, isOver));
-        _agent.Link.Ended(invocation, handler, outcome, isOver);
     }
 
     private void Turn()

@@ -1,6 +1,4 @@
 using System;
-using Serf.Cluster.Handlers;
-using Serf.Jobs.Handlers;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation.Nodes;
@@ -8,7 +6,7 @@ using Serf.Swim.PushPull;
 
 namespace Serf.Simulation.Agents;
 
-/// <summary>The end of an agent whose job calls <c>serf leave</c>, with the steps of the program in their order.</summary>
+/// <summary>The end of an agent whose job calls <c>serf leave</c>, which the program waits for after its node.</summary>
 /// <param name="caller">Its process must not exit before the command has returned.</param>
 /// <param name="onReturned">Runs when the command returns.</param>
 internal sealed class JobLeave(SimRun caller, Action onReturned)
@@ -24,26 +22,13 @@ internal sealed class JobLeave(SimRun caller, Action onReturned)
     public void Begin()
     {
         Agent.NoteEnding(leaves: true, retires: true);
-        Agent.Handlers.Post(() =>
-        {
-            foreach (JobLease lease in ((HandlerQueue)caller.Script).MarkLeaving(hasRead: true))
-            {
-                Agent.Post(now => Agent.Host.Serf.Jobs.MarkLeaving(lease, now));
-            }
-        });
-        Agent.Enter(node => node.FinishWork(_limit, _ => Cluster.After(0, Leave), Agent.Now));
-    }
-
-    private void Leave()
-    {
-        JobSlots jobs = Agent.Handlers.Jobs;
-        Agent.Handlers.Post(() => jobs.IsEnding = true);
-        Agent.Host.Leave(() => Agent.Host.Enter(ShutDown), retires: true);
+        Agent.Handlers.Leavers.Enqueue(caller);
+        Agent.Retire(() => Agent.Host.Enter(ShutDown));
     }
 
     private void ShutDown()
     {
-        Agent.Host.Serf.Shutdown(Agent.Now);
+        Agent.Wiring.Leave.Shutdown(Agent.Now);
         Agent.Handlers.Do(static scheduler => scheduler.LeavesStored = true);
         Instant end = Agent.Now + _limit;
         Cluster.After(0, () =>

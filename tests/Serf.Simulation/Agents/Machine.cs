@@ -170,6 +170,9 @@ internal sealed class Machine
     /// <summary>During the chaos it often boots with a new host name. No client names it.</summary>
     public bool ChangesName { get; set; }
 
+    /// <summary>All clients of rollouts through its agent sign with its clock. Otherwise half of them do.</summary>
+    public bool ClientsShareClock { get; set; }
+
     /// <summary>It was a member when the cluster had formed.</summary>
     public bool IsFounder { get; set; }
 
@@ -212,12 +215,11 @@ internal sealed class Machine
     /// <summary>Tries one time.</summary>
     public void Join(IEnumerable<Machine> others)
     {
-        JoinTarget[] targets =
-            [.. others.Where(other => other != this)
-                .Select(static other => new JoinTarget(other.Name, other.Address, null))];
-        if (targets.Length > 0)
+        List<ByteString> addresses =
+            [.. others.Where(other => other != this).Select(static other => ByteString.FromText($"{other.Address}"))];
+        if (addresses.Count > 0 && Agent is { } agent)
         {
-            Agent?.Enter(node => node.BeginJoin(targets, ignoreOld: true, static (_, _, _) => { }, Cluster.World.Now));
+            agent.Enter(_ => agent.Api.Join(static (_, _, _) => { }, addresses, replay: false));
         }
     }
 

@@ -24,7 +24,7 @@ internal sealed class SignatureDisk(SimAgent agent) : ISignatureFile, ILog
         SimCluster cluster = agent.Machine.Cluster;
         (_body, _savedSize) = replaces ? (bytes.ToArray(), 0) : ([.. _body, .. bytes], _savedSize);
         double seconds = cluster.Random.Below(2) * cluster.Random.Between(0, 5);
-        cluster.After(seconds, () => agent.Store?.RunSynced(() => Save()));
+        cluster.After(seconds, () => agent.Store?.Run(() => Save()));
         return ++_addedCount;
     }
 

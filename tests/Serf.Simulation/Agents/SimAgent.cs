@@ -3,15 +3,15 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
+using Serf.Cluster.Rpc;
 using Serf.Cluster.Signing;
-using Serf.Cluster.Store;
-using Serf.Cluster.Store.Pipeline;
+using Serf.Hosts;
 using Serf.Once;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Server;
 using Serf.Simulation.Nodes;
 using Serf.Simulation.Stores;
 using Serf.Wire.Messages;
@@ -19,17 +19,18 @@ using Serf.Wire.Messages;
 namespace Serf.Simulation.Agents;
 
 /// <summary>
-/// One life of an agent. It connects the production node, event store, scheduler, signature gate and result store as
-/// the program does. Only threads, disks and processes are models.
+/// One life of an agent: the production <see cref="AgentHost"/> and <see cref="ClientApi"/>. Only threads, disks and
+/// processes are models.
 /// </summary>
-internal sealed class SimAgent : IHandlerLinkHost
+internal sealed class SimAgent : IHostClock
 {
     /// <summary>What an agent writes to its event store is on the disk this much later.</summary>
     public static readonly TimeSpan SyncTime = TimeSpan.FromSeconds(4);
 
     private readonly bool _expectsPeers;
-    private readonly Lane _inbox;
     private Instant _frozenUntil;
+    private Instant? _signalAt;
+    private bool _hasClosedEvents;
 
     public SimAgent(Machine machine, bool expectsPeers)
     {
@@ -45,11 +46,12 @@ internal sealed class SimAgent : IHandlerLinkHost
         Host = new SimHost(
             World, machine.Slot, machine.Address, machine.Tags, World.Random.Seed(), machine.Snapshot,
             ByteString.FromText(machine.Name), agent: this);
-        _inbox = Lane.ToThread(World, Host);
         Handlers = new AgentHandlers(this);
-        Link = new HandlerLink(Host.Serf, this, Handlers, Store, Gate, Store?.Events.End ?? 0);
-        Host.Serf.Deploys.Connect(Link, Handlers.Deploys);
-        Store?.Start();
+        Api = new ClientApi(Wiring);
+        Wiring.Open(Store?.Open());
+        machine.RecordedCommands.FindAll(static run => !run.Invocation.IsCheck)
+            .ForEach(run => Handlers.Interrupted(run.Event.Id, run.Handler));
+        machine.RecordedCommands.Clear();
         Configure();
     }
 
@@ -74,7 +76,12 @@ internal sealed class SimAgent : IHandlerLinkHost
 
     public AgentHandlers Handlers { get; }
 
-    public HandlerLink Link { get; }
+    public AgentHost Wiring => (AgentHost)Host.Wiring;
+
+    /// <summary>For calls within <see cref="Enter"/>.</summary>
+    public IClientAgent Api { get; }
+
+    public HandlerLink Link => Wiring.Link;
 
     public AgentResults Results { get; }
 
@@ -134,7 +141,7 @@ internal sealed class SimAgent : IHandlerLinkHost
     public void Enter(Action<SerfNode> call) => Host.Enter(() => call(Host.Serf));
 
     /// <summary>Another thread of the agent passes work to the node's.</summary>
-    public void Post(Action<Instant> work) => _inbox.Post(() => work(World.Now));
+    public void Post(Action<Instant> work) => Host.Post(work);
 
     /// <summary>Whether the agent would take an event with this target from a client.</summary>
     public bool Accepts(EventTarget target) =>
@@ -142,16 +149,27 @@ internal sealed class SimAgent : IHandlerLinkHost
 
     /// <param name="ended">Gets the ID, and null or the refusal. It is not called if the agent ends first.</param>
     /// <param name="isAwaited">Null for half of all events.</param>
+    /// <param name="target">The end of the name, for the agent to check; null for a client that hides it.</param>
     public void Send(
-        ByteString wireName, byte[] payload, bool coalesce, Action<EventId, string?> ended, bool? isAwaited = null) =>
-        Enter(node => node.SendUserEvent(
-            wireName.Span,
-            payload,
-            coalesce,
-            lifetime: 0,
-            (id, rejection) => Cluster.After(0, () => ended(id, rejection?.Text)),
-            Now,
-            isAwaited ?? (coalesce && World.Random.Below(2) == 0)));
+        ByteString wireName, byte[] payload, bool coalesce, Action<EventId, string?> ended, bool? isAwaited = null,
+        EventTarget? target = null) =>
+        Enter(_ => Publish(
+            new(wireName, payload, coalesce) { IsAwaited = isAwaited ?? (coalesce && World.Random.Below(2) == 0) },
+            target,
+            (receipt, rejection) => Cluster.After(0, () => ended(receipt.Id, rejection?.Text))));
+
+    /// <summary>As <see cref="Send"/>, within <see cref="Enter"/>.</summary>
+    public void Publish(EventRequest request, EventTarget? target, Action<EventReceipt, EventRejection?> sent)
+    {
+        if (target is { Bytes.IsEmpty: false })
+        {
+            ByteString name = ByteString.Copy(request.Name.Span[..^target.Bytes.Length]);
+            Host.Require(target.AddTo(name) == request.Name ? null : "a name does not end with its target");
+            request = request with { Name = name, Target = target };
+        }
+
+        Api.Publish(request, sent);
+    }
 
     /// <summary>Applies the machine's signers and handlers, as a reload does.</summary>
     public void Reload() => Host.Enter(() =>
@@ -177,38 +195,58 @@ internal sealed class SimAgent : IHandlerLinkHost
     {
         retires = leaves && (retires || Machine.IsRetired);
         NoteEnding(leaves, retires);
-        Instant since = Now;
-        TimeSpan limit = TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax);
+        _signalAt = Now;
         Handlers.Do(static scheduler => scheduler.LeavesStored = true);
-        Enter(node => node.Deploys.Link!.NoteRunningHandlers(
-            Now + limit,
-            now => node.FinishWork(limit, _ => Cluster.After(0, () => Host.Enter(JobsFinished)), now, retires)));
-
-        void JobsFinished()
+        if (retires)
         {
-            Cluster.Tell(observer => observer.OnJobsFinished(this, since));
-            FinishCommands(since, Finished);
+            Retire(End);
+            return;
         }
+
+        TimeSpan limit = TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax);
+        Enter(_ => Wiring.Leave.FinishWork(limit, Instant.Never, _ => Cluster.After(0, Finished), Now));
 
         void Finished()
         {
             if (leaves)
             {
-                Host.Leave(End, retires);
+                Enter(_ => Wiring.Leave.Leave(Now, (_, _, _) => CloseEvents(End)));
             }
             else
             {
-                Cluster.After(0, End);
+                CloseEvents(End);
             }
         }
 
         void End()
         {
-            if (!Host.IsStopped)
-            {
-                Stop();
-                ended();
-            }
+            Stop();
+            ended();
+        }
+    }
+
+    /// <summary>A client calls <c>serf leave</c>.</summary>
+    /// <param name="left">Runs when only the shutdown is left, unless the agent is killed first.</param>
+    public void Retire(Action left)
+    {
+        Wiring.Leave.Retired += () => CloseEvents(left);
+        Enter(_ => Api.Leave(static (_, _, _) => { }));
+    }
+
+    /// <summary>The stopping agent has waited for its jobs, and now waits for its commands.</summary>
+    public void OnJobsFinished()
+    {
+        if (_signalAt is not { } since)
+        {
+            return;
+        }
+
+        Cluster.After(0, () => Host.Enter(() => Cluster.Tell(observer => observer.OnJobsFinished(this, since))));
+        if (Host.Serf.Deploys.Commands.Awaited(Now) is { } awaited)
+        {
+            Note($"waits for {awaited}");
+            Cluster.See("stop waits for a command");
+            WatchCommands(since);
         }
     }
 
@@ -233,7 +271,7 @@ internal sealed class SimAgent : IHandlerLinkHost
 
         Note("stops");
         Cluster.Tell(observer => observer.OnAgentEnding(this, isPowerLost: false));
-        Host.Serf.Shutdown(Now);
+        Wiring.Leave.Shutdown(Now);
         Machine.Snapshot?.Finish();
         Handlers.Finish();
         Store?.Finish();
@@ -270,41 +308,10 @@ internal sealed class SimAgent : IHandlerLinkHost
         RejoinsAfterLeave = true,
     };
 
-    /// <returns>Null for a node without an event store.</returns>
-    public (EventStore Store, IStoreRunner Runner)? OpenStore(SimHost host)
+    public AgentHost NewHost(SimHost host, HostSetup setup)
     {
         Store = Machine.Store is null ? null : new AgentStore(this, host);
-        return Store is null ? null : (Store.Events, Store);
-    }
-
-    /// <summary>The node delivers a user event, or holds it back to merge it with others.</summary>
-    public void Take(UserEvent userEvent, bool isMerging)
-    {
-        Note($"{(isMerging ? "holds" : "gets")} {userEvent.Name} {userEvent.Id} at {userEvent.Position}");
-        Cluster.Tell(observer => observer.OnEvent(this, userEvent, isMerging));
-        Handlers.NotePosition(userEvent);
-        if (isMerging)
-        {
-            Link.Merging(userEvent);
-        }
-        else
-        {
-            Link.Deliver(userEvent);
-        }
-    }
-
-    /// <inheritdoc cref="ISerfEffects.Refused"/>
-    public void OnRefused(UserEvent command)
-    {
-        Cluster.Tell(observer => observer.OnCommandRefused(this, command));
-        Link.Results.Refuse(command);
-    }
-
-    /// <inheritdoc cref="ISerfEffects.JobEnded"/>
-    public void OnJobEnded(HistoryEntry done)
-    {
-        Cluster.Tell(observer => observer.OnJobEnded(this, done));
-        Link.Results.OnChanged(done.Id);
+        return new ObservedHost(this, host, setup with { Files = FileHost });
     }
 
     public void OnPacketSent(ReadOnlySpan<byte> packet)
@@ -317,20 +324,32 @@ internal sealed class SimAgent : IHandlerLinkHost
         }
     }
 
-    void IHandlerLinkHost.Post(Action<Instant> work, bool canWait) => Post(work);
-
-    void IHandlerLinkHost.RunEnded(HistoryEntry run) => Cluster.Tell(observer => observer.OnRunRecorded(this, run));
-
-    private void FinishCommands(Instant since, Action finished)
+    // As in the program, a slow disk delays the end only for a limited time.
+    private void CloseEvents(Action next)
     {
-        if (Host.Serf.Deploys.Commands.Awaited(Now) is not { } awaited)
+        bool isOver = false;
+        Cluster.After(Limits.SnapshotCloseMillisecondsMax / 1000.0, Continue);
+        Cluster.After(0, () => Host.Enter(() =>
         {
-            finished();
-            return;
-        }
+            if (!_hasClosedEvents)
+            {
+                _hasClosedEvents = true;
+                Wiring.Leave.CloseEvents(() => Cluster.After(0, Continue), Now);
+            }
+        }));
 
-        Note($"waits for {awaited}");
-        Cluster.See("stop waits for a command");
+        void Continue()
+        {
+            if (!isOver && !Host.IsStopped)
+            {
+                isOver = true;
+                next();
+            }
+        }
+    }
+
+    private void WatchCommands(Instant since)
+    {
         bool isCut = false;
         Cluster.After(Math.Max(CommandSeconds - (Now - since).TotalSeconds, 0), () => Host.Enter(() =>
         {
@@ -338,11 +357,10 @@ internal sealed class SimAgent : IHandlerLinkHost
             Host.Serf.Deploys.Link!.EndCommands(Now);
         }));
         Host.Serf.Deploys.Commands.Finish(
-            now =>
+            _ =>
             {
                 bool runs = Handlers.Processes.Running.Exists(static run => run.IsCommand && !run.Invocation.IsCheck);
                 Host.Require(runs && !isCut ? "it does not wait for a command" : null);
-                Host.Serf.FinishWork(TimeSpan.FromSeconds(3), _ => Cluster.After(0, () => Host.Enter(finished)), now);
             },
             Now);
     }
@@ -351,10 +369,11 @@ internal sealed class SimAgent : IHandlerLinkHost
     {
         List<HandlerRule> rules = [.. Machine.Handlers.SelectMany(text => HandlerRule.Parse(text, Machine.HasPersistentHandlers))];
         Note($"has the handlers {string.Join(", ", Machine.Handlers)}");
-        Gate.Signers = SimSigner.SignersOf(Machine);
-        Host.Serf.Jobs.WorkQueue.SetTimeouts(rules, usual: TimeSpan.Zero, Now);
-        Host.Serf.Jobs.WorkQueue.Configure(rules, Machine.ProcessCountMax, Now);
-        Handlers.Configure(rules);
+        Wiring.Rules.Apply(new HandlerSettings(rules)
+        {
+            Signers = SimSigner.SignersOf(Machine),
+            Concurrency = Machine.ProcessCountMax,
+        });
     }
 
     private void Remove(bool isSilent, bool isPowerLost)

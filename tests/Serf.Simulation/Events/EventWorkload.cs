@@ -55,7 +55,7 @@ internal sealed class EventWorkload : Workload
 
         _checker.Sends.Add(send);
         ByteString wireName = WireNameOf(send, agent.RightTime + send.SignerError);
-        agent.Send(wireName, send.Payload, name == SentEvent.Coalesced, (id, error) =>
+        agent.Send(wireName, send.Payload, name == SentEvent.Coalesced, target: send.Target, ended: (id, error) =>
         {
             agent.Note($"has sent {send} as {id}: {error ?? "ok"}");
             if (error is null)

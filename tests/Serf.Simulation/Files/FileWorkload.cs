@@ -97,7 +97,7 @@ internal sealed class FileWorkload : Workload
 
             bool isWhole = disk.HasWhole(send.Files, mustBeSynced: true) || disk.IsAlteredByHandler;
             agent.Host.Require(isWhole ? null : $"it confirms the upload of {send} too early");
-            agent.Send(WireNameOf(send, agent.RightTime), send.Payload, send.Coalesces, ended);
+            agent.Send(WireNameOf(send, agent.RightTime), send.Payload, send.Coalesces, ended, target: send.Target);
         });
     }
 

@@ -110,7 +110,7 @@ internal sealed class JobRecorder
         SimHost host, bool coalesce, TimeSpan delay, SimJob? twin = null, Action<SimJob, EventId>? accepted = null)
     {
         SimJob job = Add(host, twin, delay);
-        host.Enter(() => host.Serf.Send(new EventOrder(job.WireName, job.Payload, coalesce), NoteResult, _world.Now));
+        host.Enter(() => host.Agent!.Api.Publish(new(job.WireName, job.Payload, coalesce), NoteResult));
         return job;
 
         void NoteResult(EventReceipt receipt, EventRejection? rejection)

@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster;
+using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 
@@ -71,8 +72,8 @@ internal sealed class KeyedClients(SimCluster cluster, JobRecorder record)
     {
         agent.Note($"sends {job} with {key.Text}");
         key.NoteRequest(isEarly: agent.Host.Serf.Swim.AliveCount == 1);
-        EventOrder order = new(job.WireName, job.Payload) { Key = key.Text };
-        agent.Host.Enter(() => agent.Host.Serf.Send(order, NoteAnswer, cluster.World.Now));
+        EventRequest request = new(job.WireName, job.Payload, Coalesce: false) { Key = key.Text };
+        agent.Enter(_ => agent.Api.Publish(request, NoteAnswer));
 
         void NoteAnswer(EventReceipt receipt, EventRejection? rejection)
         {

@@ -74,7 +74,7 @@ internal sealed class MovedReminders(SimCluster cluster, JobWorkload jobs, Keyed
         {
             agent.Note($"sends {client.First}, which is to be moved");
             client.First.Key!.NoteRequest(isEarly: node.Swim.AliveCount == 1);
-            node.Send(new EventOrder(client.First.WireName, client.First.Payload) { Key = _key }, OnSent, agent.Now);
+            agent.Api.Publish(new(client.First.WireName, client.First.Payload, Coalesce: false) { Key = _key }, OnSent);
             return;
         }
 

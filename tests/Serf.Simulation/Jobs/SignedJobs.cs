@@ -33,10 +33,6 @@ internal sealed class SignedJobs(SimCluster cluster) : AgentObserver
         return machine;
     }
 
-    public override void OnAgentStarted(SimAgent agent) => agent.Host.Serf.AnnounceSigners(agent.Now);
-
-    public override void OnReloaded(SimAgent agent) => OnAgentStarted(agent);
-
     public override void OnRunStarted(SimRun run) => run.Failure = IsBroken ? SimRun.ExitFailure : null;
 
     public UserEvent Send(Machine sender, TimeSpan limit) => Send(sender, Sign(sender, Queue, limit));

@@ -28,7 +28,7 @@ internal sealed partial class SimHost
     public bool WasToldAlive(ByteString name) =>
         _lastEvents.TryGetValue(name, out SerfEventKind kind) && kind is SerfEventKind.MemberJoin or SerfEventKind.MemberUpdate;
 
-    void ISerfEffects.MemberChanged(SerfEventKind kind, MemberInfo member) => _lastEvents[member.Name] = kind;
+    public void Observe(SerfEventKind kind, MemberInfo member) => _lastEvents[member.Name] = kind;
 
     private bool IsUnreaped(MemberInfo member) =>
         _lastEvents.TryGetValue(member.Name, out SerfEventKind kind) && kind != SerfEventKind.MemberReap;

@@ -44,11 +44,11 @@ internal sealed partial class SimHost
             {
                 if (_world.Now > _turnDueAt && _world.Now - _turnDueAt > _lagMin)
                 {
-                    Serf.Swim.RecordLag(_world.Now - _turnDueAt, _world.Now);
+                    Wiring.RecordLag(_world.Now - _turnDueAt, _world.Now);
                 }
 
-                Serf.Advance(_world.Now);
-                _turnDueAt = Instant.Max(Serf.NextDeadline, _world.Now);
+                Wiring.Advance(_world.Now);
+                _turnDueAt = Instant.Max(Wiring.NextDeadline, _world.Now);
             });
         }
 

@@ -1,6 +1,8 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Rpc;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Simulation.Reports;
 
@@ -11,14 +13,7 @@ internal sealed partial class SimHost
 {
     private const int SeedCount = 3;
 
-    void ISerfEffects.SeedsWanted()
-    {
-        Require(_world.Options.Serf.HasSeeds ? null : "seeds are wanted of a host that has none");
-        _world.Report.See(CoveragePoint.SeedsWanted);
-        _world.Schedule(TimeSpan.Zero, () => Enter(() => Serf.JoinSeeds(Seeds(), _world.Now)));
-    }
-
-    void ISerfEffects.NameLost()
+    public void NoteNameLost()
     {
         Require(_world.Duel is null ? "a node gave up its name, which nobody else has" : null);
         _world.Duel?.Lost(this);
@@ -89,5 +84,40 @@ internal sealed partial class SimHost
         }
 
         return seeds;
+    }
+
+    private sealed class SeedJoins(SimHost host, SimWorld world) : IJoins
+    {
+        public string? NotReadyReason => host.Serf.State == LifecycleState.Alive ? null : RpcNames.Leaving;
+
+        // The world repeats the joins that fail.
+        public Instant NextDeadline => Instant.Never;
+
+        public void Advance(Instant now)
+        {
+        }
+
+        public void Join(IReadOnlyList<string> addresses, bool replay, CallCompleted onCompleted) =>
+            host.Serf.BeginJoin(JoinAddress.Resolve(addresses, host.Address.Port, LookUp), !replay, onCompleted, world.Now);
+
+        public void JoinSeeds()
+        {
+            host.Require(world.Options.Serf.HasSeeds ? null : "seeds are wanted of a host that has none");
+            world.Report.See(CoveragePoint.SeedsWanted);
+            world.Schedule(TimeSpan.Zero, () => host.Enter(() => host.Serf.JoinSeeds(Seeds(), world.Now)));
+        }
+
+        public void Leave()
+        {
+            host.IsLeaving = true;
+            host._self.Leave();
+        }
+
+        private static string? LookUp(string name, ushort port, out List<NodeAddress> addresses, out bool isUnknown)
+        {
+            isUnknown = !JoinAddress.TryReadAddress(name, port, out NodeAddress found);
+            addresses = isUnknown ? [] : [found];
+            return isUnknown ? "the simulator has no name service" : null;
+        }
     }
 }

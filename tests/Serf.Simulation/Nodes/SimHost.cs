@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Once;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Simulation.Agents;
@@ -17,7 +17,7 @@ using Serf.Wire.Messages;
 namespace Serf.Simulation.Nodes;
 
 /// <summary>One life of one node: from a start to a crash or the end of a leave.</summary>
-internal sealed partial class SimHost : ISwimEffects, IOnceHost, ILog
+internal sealed partial class SimHost : IPlatform, ISwimEffects, ILog
 {
     // Packets that a socket's receive buffer holds while the process does not run.
     private const int BacklogPacketCountMax = 256;
@@ -38,7 +38,7 @@ internal sealed partial class SimHost : ISwimEffects, IOnceHost, ILog
     private readonly OldEventChecker _oldEvents = new();
     private readonly List<SimHost> _joinedHosts = [];
     private readonly QueueChecker _queues;
-    private readonly SeededEntropy _entropy;
+    private readonly Lane _inbox;
     private Instant _wakeAt = Instant.Never;
     private long _stepCount;
     private int _backlogPacketCount;
@@ -54,7 +54,9 @@ internal sealed partial class SimHost : ISwimEffects, IOnceHost, ILog
         Slot = slot;
         Address = address;
         Name = name.IsEmpty ? NameOf(slot) : name;
-        _entropy = new SeededEntropy(seed);
+        Entropy = new SeededEntropy(seed);
+        Joins = new SeedJoins(this, world);
+        _inbox = Lane.ToThread(world, this);
         SimOptions options = world.Options;
         _queues = new QueueChecker(
             options.IsHostile ? Limits.BroadcastCountMax : options.NodeCount, options.Serf.QueueDepthMax);
@@ -66,7 +68,7 @@ internal sealed partial class SimHost : ISwimEffects, IOnceHost, ILog
             ExpectsPeers = slot != 0 || world.Now > SimWorld.Origin,
             ReplaysOnJoin = !options.IgnoresOld,
         };
-        Serf = new SerfNode(
+        HostSetup setup = new(
             agent?.Adjust(serf) ?? serf,
             options.Swim with
             {
@@ -75,11 +77,13 @@ internal sealed partial class SimHost : ISwimEffects, IOnceHost, ILog
                 Encryption = options.Keys?.For(slot, seed),
                 EagerGossip = !new SimRandom(~seed).Happens(options.Ticking),
             },
-            this,
-            this,
-            seed,
-            _snapshot,
-            agent is null ? OpenStore() : agent.OpenStore(this));
+            this)
+        {
+            Seed = seed,
+            Snapshot = _snapshot,
+            Store = OpenStore(),
+        };
+        Wiring = agent is null ? new BareHost(this, setup) : agent.NewHost(this, setup);
         CheckPlace(disk);
     }
 
@@ -89,7 +93,19 @@ internal sealed partial class SimHost : ISwimEffects, IOnceHost, ILog
 
     public NodeAddress Address { get; }
 
-    public SerfNode Serf { get; }
+    /// <summary>The production host, whose platform this is.</summary>
+    public NodeHost Wiring { get; }
+
+    public SerfNode Serf => Wiring.Node;
+
+    public IJoins Joins { get; }
+
+    public IEntropy Entropy { get; }
+
+    public Instant Now => _world.Now;
+
+    /// <summary>Null for a node without one.</summary>
+    public SimAgent? Agent => _agent;
 
     /// <summary>The process is gone.</summary>
     public bool IsStopped { get; private set; }
@@ -104,15 +120,13 @@ internal sealed partial class SimHost : ISwimEffects, IOnceHost, ILog
 
     ILog ISwimEffects.Log => this;
 
-    IEntropy ISerfEffects.Entropy => _entropy;
-
     public override string ToString() => Name.ToString();
 
     public static ByteString NameOf(int slot) => ByteString.FromText($"n{slot}");
 
     public void Start() => Enter(() =>
     {
-        Serf.Start(_world.Now);
+        Wiring.Start(_world.Now);
         _world.Queries.NoteTags(this);
     });
 
@@ -140,8 +154,7 @@ internal sealed partial class SimHost : ISwimEffects, IOnceHost, ILog
     /// <param name="left">Runs when the leave is through.</param>
     public void Leave(Action left, bool retires = false)
     {
-        IsLeaving = true;
-        _self.Leave();
+        Joins.Leave();
         Enter(() => Serf.BeginLeave((_, _, _) => _world.Schedule(TimeSpan.Zero, left), _world.Now, retires));
     }
 
@@ -178,7 +191,7 @@ internal sealed partial class SimHost : ISwimEffects, IOnceHost, ILog
         Enter(() =>
         {
             NoteLag();
-            Serf.Advance(_world.Now);
+            Wiring.Advance(_world.Now);
             CheckQueries();
         });
     }
@@ -213,6 +226,8 @@ internal sealed partial class SimHost : ISwimEffects, IOnceHost, ILog
             Run(work);
         }
     }
+
+    public void Post(Action<Instant> work) => _inbox.Post(() => work(_world.Now));
 
     public void Receive(NodeAddress source, byte[] packet)
     {
@@ -320,19 +335,9 @@ internal sealed partial class SimHost : ISwimEffects, IOnceHost, ILog
         }
     }
 
-    void ISerfEffects.Deliver(SerfEvent serfEvent)
+    /// <summary>The node delivers an event. An agent has checkers of its own for user events.</summary>
+    public void Observe(SerfEvent serfEvent)
     {
-        if (serfEvent is MemberEvent && _agent is { Machine.Scripts: not null })
-        {
-            _agent.Link.Deliver(serfEvent);
-        }
-
-        if (serfEvent is UserEvent own && _agent is not null)
-        {
-            _agent.Take(own, isMerging: false);
-            return;
-        }
-
         if (serfEvent is UserEvent stored && Store is not null)
         {
             CheckFirstStore(stored);
@@ -392,9 +397,9 @@ internal sealed partial class SimHost : ISwimEffects, IOnceHost, ILog
 
     private void SetAlarm()
     {
-        if (Serf.NextDeadline < _wakeAt)
+        if (Wiring.NextDeadline < _wakeAt)
         {
-            Instant at = Serf.NextDeadline;
+            Instant at = Wiring.NextDeadline;
             _wakeAt = at;
             _world.ScheduleAt(at, () => Wake(at));
         }
@@ -403,9 +408,9 @@ internal sealed partial class SimHost : ISwimEffects, IOnceHost, ILog
     // As the agent does when its thread wakes up late.
     private void NoteLag()
     {
-        if (_world.Options.NotesLag && Serf.NextDeadline < _world.Now)
+        if (_world.Options.NotesLag && Wiring.NextDeadline < _world.Now)
         {
-            Serf.Swim.RecordLag(_world.Now - Serf.NextDeadline, _world.Now);
+            Wiring.RecordLag(_world.Now - Wiring.NextDeadline, _world.Now);
         }
     }
 
@@ -425,7 +430,7 @@ internal sealed partial class SimHost : ISwimEffects, IOnceHost, ILog
         if (Processor is not null)
         {
             // The agent moves its alarm when a deadline is gone, and does not wake up for it.
-            if (Serf.NextDeadline <= _world.Now)
+            if (Wiring.NextDeadline <= _world.Now)
             {
                 AwaitTurn();
             }
@@ -439,15 +444,15 @@ internal sealed partial class SimHost : ISwimEffects, IOnceHost, ILog
 
         Run(() =>
         {
-            Serf.Advance(_world.Now);
+            Wiring.Advance(_world.Now);
 
             // A node asks itself about its own jobs, a message at a time. A backlog takes several calls.
-            for (int call = 0; _agent is not null && call < JobCallCountMax && Serf.NextDeadline <= _world.Now; call++)
+            for (int call = 0; _agent is not null && call < JobCallCountMax && Wiring.NextDeadline <= _world.Now; call++)
             {
-                Serf.Advance(_world.Now);
+                Wiring.Advance(_world.Now);
             }
 
-            if (Serf.NextDeadline <= _world.Now)
+            if (Wiring.NextDeadline <= _world.Now)
             {
                 throw new SimFailureException("work is left after an advance");
             }

@@ -88,29 +88,20 @@ internal sealed class AgentConnection(SimAgent agent, Action onLost)
 
     /// <param name="ended">Gets the ID, and null or the refusal.</param>
     public void Send(EventTarget target, ByteString wireName, byte[] payload, Action<EventId, string?> ended) =>
-        Call((node, reply) =>
-        {
-            if (target.Check(node.MembersOfCluster(agent.Now)) is { } refusal)
-            {
-                reply(() => ended(default, refusal));
-                return;
-            }
-
-            node.SendUserEvent(
-                wireName.Span, payload, coalesce: false, lifetime: 0,
-                (id, rejection) => reply(() => ended(id, rejection?.Text)), agent.Now,
-                isAwaited: target.Command is null);
-        });
+        Call((_, reply) => agent.Publish(
+            new(wireName, payload, Coalesce: false) { IsAwaited = target.Command is null },
+            target,
+            (receipt, rejection) => reply(() => ended(receipt.Id, rejection?.Text))));
 
     /// <param name="wait">The time for the runs to end; null to ask for their present state.</param>
     /// <param name="ended">Gets null, or the refusal.</param>
     public void Read(EventId id, TimeSpan? wait, Action<string, EventReport> take, Action<string?> ended) =>
-        Call((node, reply) =>
+        Call((_, reply) =>
         {
             Reports sink = new(this, take, () => reply(() => ended(null)));
             TimeSpan limit = wait ?? FollowRunsRequest.PollTimeout;
-            if (node.BeginRunWatch(id, follows: wait is not null, default, Limits.RunOutputSizeMax, limit, sink, agent.Now)
-                is { } refusal)
+            FollowRunsRequest request = new($"{id}", wait is not null, Retry: false, Timeout: 0, Limits.RunOutputSizeMax);
+            if (agent.Api.FollowRuns(id, request, limit, sink) is { } refusal)
             {
                 reply(() => ended(refusal));
             }

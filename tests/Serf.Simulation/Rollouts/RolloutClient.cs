@@ -33,7 +33,7 @@ internal sealed class RolloutClient : IRolloutReporter
     {
         (_options, _part, _ended) = (options with { EntryNode = agent.Machine.Name }, part, ended);
         _connection = new AgentConnection(agent, OnLost);
-        _usesAgentClock = Cluster.Random.Below(2) == 0;
+        _usesAgentClock = Cluster.Random.Below(2) == 0 || agent.Machine.ClientsShareClock;
     }
 
     /// <summary>The steps that it does before it dies.</summary>
