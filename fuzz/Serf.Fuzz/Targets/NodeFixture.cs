@@ -555,7 +555,7 @@ internal sealed class NodeFixture
             Node = "abc"u8.Slice(peer, 1),
             Address = [10, 0, 0, (byte)(2 + peer)],
             Port = 7946,
-            Meta = peer == 0 ? [0xFF, 0x80, 0x93, 1, 24, 0, 0xC1] : [0xFF, 0x80],
+            Meta = peer == 0 ? [0xFF, 0x80, 0x93, 2, 0, 0, 0xC1] : [0xFF, 0x80],
             Versions = [1, 5, 2, 2, 5, 5],
         };
         byte[] packet = new byte[WireCodec.SizeOf(alive)];

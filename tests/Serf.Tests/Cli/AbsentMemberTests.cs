@@ -79,7 +79,7 @@ public sealed class AbsentMemberTests : IDisposable
     {
         List<RpcMember> members = Members().FindAll(member => !member.IsExpected || $"{member.Name}" == stopped);
 
-        ScreenRow first = TopLayout.Draw(new TopState("n", members, null, null) { Alarms = new([], []) }.WithMemberAlarms(), Hour)[0];
+        ScreenRow first = TopLayout.Draw(new TopState("n", members, null, null).WithMemberAlarms(), Hour)[0];
 
         Assert.Equal(new ScreenRow(summary, isBad ? Colour.Bad : Colour.Good), first);
     }
