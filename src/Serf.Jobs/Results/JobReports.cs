@@ -13,7 +13,7 @@ namespace Serf.Jobs.Results;
 /// <summary>What a node reports about an event that is a job. Node thread only.</summary>
 internal sealed class JobReports(NodeContext node, IMemberView members, WorkQueueCoordinator workQueue) : IQueueResults
 {
-    private IJobQueues Jobs => workQueue.Administration;
+    private QueueAdministration Jobs => workQueue.Administration;
 
     /// <summary>What every member knows of the last run of a job. It lacks the command and the output.</summary>
     /// <returns>Null unless the job has failed on this worker.</returns>

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
 using Serf.Jobs.Handlers;
+using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 
 namespace Serf.Simulation.Agents;
@@ -11,7 +12,7 @@ internal sealed class WatchedWorkQueue(SimAgent agent) : IWorkQueue
 {
     private readonly Dictionary<IJobHandler, Watch> _watches = [];
 
-    private IWorkQueue Queue => agent.Host.Serf.Jobs.WorkQueue;
+    private WorkQueueCoordinator Queue => agent.Host.Serf.Jobs.WorkQueue;
 
     public void OnHandlerResumed(List<EventFilter> filters, ulong first, Instant now) =>
         Queue.OnHandlerResumed(filters, first, now);

@@ -202,10 +202,6 @@ public sealed class MessageReadingTests
     }
 
     [Theory]
-    public void Retired_messages_are_named(string hex, string expected) =>
-        Assert.Contains("\"serf\":" + expected, DecodeRun.Print("08" + hex), StringComparison.Ordinal);
-
-    [Theory]
     [InlineData("0881a44e6f6465", null)]
     [InlineData("0800", "leave: cut short")]
     [InlineData("080181a54c54696d65c3", "join: does not decode")]
