@@ -79,7 +79,9 @@ public sealed class AbsentMemberTests : IDisposable
     {
         List<RpcMember> members = Members().FindAll(member => !member.IsExpected || $"{member.Name}" == stopped);
 
-        ScreenRow first = TopLayout.Draw(new TopState("n", members, null, null).WithMemberAlarms(), Hour)[0];
+        // An agent applies the same rules, and answers with an empty report if they find nothing.
+        TopState state = new TopState("n", members, null, null).WithMemberAlarms();
+        ScreenRow first = TopLayout.Draw(state with { Alarms = state.Alarms ?? new([], []) }, Hour)[0];
 
         Assert.Equal(new ScreenRow(summary, isBad ? Colour.Bad : Colour.Good), first);
     }
