@@ -80,7 +80,7 @@ internal abstract partial class ClusterNode
         _eventState = NewEventState(options, ~seed);
         _gossip = new GossipParts(_node, _members);
         _broadcasts = _gossip.Broadcasts;
-        _dispatcher = new EventDispatcher(_node, _members, _memberClock, _eventState);
+        _dispatcher = new EventDispatcher(_node, _members, _memberClock);
         _membership = new MembershipParts(_node, _members, _memberClock, _eventState, _gossip, _dispatcher);
         _clocks = new MemberClocks(_node, _members);
         _events = new UserEventParts(_node, _eventState, _members, Absent.Lost, _gossip, _dispatcher, store);

@@ -128,12 +128,6 @@ internal sealed class HandlerScheduler(
                 continue;
             }
 
-            if (stored.IsOfDefaultStore)
-            {
-                stored.Coalesce().ForEach(
-                    one => Observer.Dropped(one.Dropped, queue.Command, FailureText.ReplacedBy(one.Newer)));
-            }
-
             Activate(queue);
             ReadStored(queue);
             if (lostCount > 0)

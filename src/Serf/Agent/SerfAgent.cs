@@ -537,7 +537,7 @@ internal sealed class SerfAgent
             _store is null ? "" : path + "/output", id => _loop.Post(now => host.Node.OnOutput(id, now)));
         if (_store is not null)
         {
-            handlers.UseStore(_store.Checkpoints, _store.Events.Options.IsDefault);
+            handlers.UseStore(_store.Checkpoints);
             handlers.Commands.UseDirectory(path + "/commands", _options.Get(Settings.NodeName), callbacks.Interrupted);
         }
 

@@ -67,10 +67,8 @@ internal sealed class HandlerRunner : IAgentHandlers, IDisposable
     /// <summary>
     /// Gives each handler a checkpoint in the event store. Before the first <see cref="Configure"/>.
     /// </summary>
-    /// <param name="isDefault">See <see cref="HandlerTable.HasDefaultStore"/>.</param>
-    public void UseStore(CheckpointDirectory checkpoints, bool isDefault = false)
+    public void UseStore(CheckpointDirectory checkpoints)
     {
-        Loop.Table.HasDefaultStore = isDefault;
         Loop.Table.Checkpoints = checkpoints;
         Loop.Scheduler.StoredEnd = checkpoints.End;
         _inbox.End = checkpoints.End;
