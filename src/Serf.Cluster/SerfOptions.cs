@@ -109,15 +109,6 @@ internal sealed record SerfOptions
     /// </summary>
     public bool ExpectsPeers { get; init; }
 
-    /// <summary>
-    /// Why the default store could not be opened; null if there is a store, or none is wanted. The node then refuses a
-    /// job unless another member can store it.
-    /// </summary>
-    public string? StoreError { get; init; }
-
-    /// <summary>The names of the <c>one:</c> handlers that do not run because of <see cref="StoreError"/>.</summary>
-    public IReadOnlyList<ByteString> UnservedQueues { get; init; } = [];
-
     /// <summary>A hash of the addresses that the node is configured to join.</summary>
     public ulong JoinHash { get; init; }
 

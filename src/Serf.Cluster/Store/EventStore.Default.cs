@@ -69,8 +69,4 @@ internal sealed partial class EventStore
         _ = WriteHead();
         Forget();
     }
-
-    // Without a store, an event that may be merged away does not wait for a disk, and it is no worse off with this one.
-    private bool NeedsSync(UserEvent userEvent) => userEvent.IsOwn
-        && (!_options.IsDefault || userEvent is not { Coalesce: true, IsPlain: true } || IsOwnJob(userEvent));
 }

@@ -137,7 +137,7 @@ internal sealed partial class EventStore
     /// </summary>
     /// <param name="now">Milliseconds since 1970.</param>
     /// <param name="areNew">The events are from <see cref="SelectNew"/>.</param>
-    /// <remarks>If an event <see cref="NeedsSync"/>, the events are synced too.</remarks>
+    /// <remarks>If one of them is of this node, the events are synced too.</remarks>
     /// <returns>Null, or the reason why they were not written. None of them has a position then.</returns>
     public string? Append(ReadOnlySpan<UserEvent> events, long now, bool areNew = false)
     {
@@ -146,7 +146,7 @@ internal sealed partial class EventStore
         bool syncs = false;
         foreach (UserEvent userEvent in events)
         {
-            syncs |= NeedsSync(userEvent);
+            syncs |= userEvent.IsOwn;
             if (!areNew && !IsInRange(userEvent))
             {
                 continue;

@@ -61,8 +61,6 @@ internal class ClientApi(AgentHost host) : IClientAgent
 
     string? IClientHost.NotReadyReason => host.Joins.NotReadyReason;
 
-    bool IClientAgent.KeepsReplyOrder => _node.HasDefaultStore;
-
     // With a default store, events are handled whatever the disk does.
     string? IClientAgent.UnhealthyReason => ServiceReason(host)
         ?? (_node.HasDefaultStore ? null : _node.Health.OwnDiskError) ?? host.Joins.IsolationReason;

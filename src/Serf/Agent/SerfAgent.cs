@@ -95,12 +95,6 @@ internal sealed class SerfAgent
         ClusterFile.ThrowIfForeign(ClusterFile.PathOf(options.Config), options.Get(Settings.KeyringFile));
         _snapshot = AgentSnapshot.Open(options, log, metrics);
         _store = AgentStore.Open(options, network.Bind.Port, log, log.Console.Output, out string? storeError);
-        if (storeError is not null)
-        {
-            serfOptions = serfOptions with { StoreError = storeError, UnservedQueues = options.QueueNames };
-            options = options.WithoutStore(warning => log.Write(LogLevel.Warn, "agent: " + warning));
-        }
-
         _options = options;
 
         // Without a store, handlers wait for no file but the signatures.
@@ -144,7 +138,7 @@ internal sealed class SerfAgent
         WatchInviter();
         AgentStats stats = new(options, _node, _effects, Handlers, LiveSettings, HasStore);
         _api = new ProgramApi(options, _host, _tags, LiveSettings, ReloadRequests, stats, log);
-        new AgentFaults(_host, LiveSettings, metrics).Start();
+        new AgentFaults(_host, LiveSettings, metrics, storeError).Start();
         OpenInvites(keyring);
         MemberFile.Open(options.Config, _node, files, NewDiskRunner("members"));
     }
@@ -156,12 +150,6 @@ internal sealed class SerfAgent
 
     /// <summary>Whether an event store keeps user events, including those that wait for a handler.</summary>
     public bool HasStore => _store is not null;
-
-    /// <summary>A setting names the store. Otherwise the handlers may not be written for one.</summary>
-    public bool HasConfiguredStore => _options.Config.ConfiguredStore.Length > 0;
-
-    /// <summary>The default store could not be opened.</summary>
-    public bool HasLostStore => _node.Options.StoreError is not null;
 
     public HandlerRunner Handlers => _host.Handlers;
 

@@ -126,8 +126,7 @@ internal sealed class StoredDelivery
             Writer.Arrive(Math.Max(_eventState.TimeMin, 1), cutoff);
         }
 
-        // A default store does not hold events until it has caught up, so their times may be too old for other members.
-        bool keepsTimes = digest is not null && CatchUp.SharesPastWith(digest) && !_node.HasDefaultStore;
+        bool keepsTimes = digest is not null && CatchUp.SharesPastWith(digest);
         Unsent.Begin(before, clusterTime, keepsTimes, now);
 
         // Gossip may have brought the members before this exchange, when they could not be recorded yet.

@@ -90,8 +90,8 @@ internal sealed class UnsentEvents(
         _mayHaveSent = false;
     }
 
-    /// <returns>0 in place of an event that a default store does not pass on. Peers would wait for it.</returns>
-    public ulong AsPrevious(ulong time) => Node.HasDefaultStore && time < writer.Floor ? 0 : time;
+    /// <returns>0 in place of an event that the store does not pass on. Peers would wait for it.</returns>
+    public ulong AsPrevious(ulong time) => time < writer.Floor ? 0 : time;
 
     /// <inheritdoc cref="UnsentRange.StoredId"/>
     public EventId StoredId(EventId sent) => _place.StoredId(sent);
@@ -174,7 +174,7 @@ internal sealed class UnsentEvents(
         UnsentRange place = _place;
         ulong position = _position;
         ulong previous = LastTime;
-        ulong floor = Node.HasDefaultStore ? writer.Floor : 0;
+        ulong floor = writer.Floor;
         List<(UserEvent Stored, UserEvent Sent)> events = [];
         writer.Run((store, _) =>
         {

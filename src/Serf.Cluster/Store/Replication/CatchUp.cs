@@ -101,8 +101,7 @@ internal sealed class CatchUp(
     /// <returns>False if too many calls wait. This one does not run then.</returns>
     public bool TryRunWhenCurrent(Action<Instant> call, Instant now)
     {
-        // Without a store, the node would not wait for its first peer either.
-        if (!IsBehind || (Node.HasDefaultStore && !eventState.IsContacted))
+        if (!IsBehind)
         {
             call(now);
             return true;

@@ -72,9 +72,10 @@ internal sealed record AgentOptions
     public bool TakesJobs =>
         EventHandlers.Any(static rule => rule.Filter.IsForJobs);
 
-    /// <summary>The names of the <c>one:</c> handlers.</summary>
-    public List<ByteString> QueueNames =>
-        [.. EventHandlers.Where(static rule => rule.Filter.IsForJobs).Select(static rule => rule.Filter.Name)];
+    /// <summary>Why the agent does not run without an event store; null if it does.</summary>
+    public string? NeedOfStore => TakesJobs ? "one: handlers need an event store"
+        : Config.Has(Settings.RunSigners) ? "run_signers needs an event store"
+        : null;
 
     /// <summary>With a key, the node would still send or accept plaintext.</summary>
     public bool AllowsPlaintext =>
@@ -86,14 +87,10 @@ internal sealed record AgentOptions
 
     public bool RejoinsAfterLeave => Get(Settings.RejoinAfterLeave) || Lifetime == NodeLifetime.Lasting;
 
-    public Signers Signers
+    public Signers Signers => field ??= new(Get(Settings.Signers))
     {
-        get => field ??= new(Get(Settings.Signers))
-        {
-            OfCommands = Get(Settings.RunSigners).Select(Signer.Of).ToList(),
-        };
-        private init;
-    }
+        OfCommands = Get(Settings.RunSigners).Select(Signer.Of).ToList(),
+    };
 
     /// <summary>The keys in <see cref="Signers"/>, with the files that list them.</summary>
     public List<SignerListing> SignerListings { get; init; } = [];
@@ -187,24 +184,6 @@ internal sealed record AgentOptions
         {
             throw SettingErrors.Explain(exception, config);
         }
-    }
-
-    /// <summary>For an agent whose default store is unusable. It also takes the store out of these options.</summary>
-    /// <returns>The options without what needs a store.</returns>
-    public AgentOptions WithoutStore(Action<string> warn)
-    {
-        if (TakesJobs || Config.Has(Settings.RunSigners))
-        {
-            warn("Without an event store, this agent runs no one: handlers and no commands of 'serf run'");
-        }
-
-        Config.DefaultStore = "";
-        Config.Remove(Settings.RunSigners);
-        return this with
-        {
-            EventHandlers = [.. EventHandlers.Where(static rule => !rule.Filter.IsForJobs)],
-            Signers = new(Get(Settings.Signers)),
-        };
     }
 
     public RetryJoinOptions ToRetryJoinOptions() =>

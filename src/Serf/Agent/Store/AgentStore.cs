@@ -72,12 +72,18 @@ internal sealed class AgentStore : HostStore
         {
             throw Settings.EventStore.Reject(Prefix + reason);
         }
+
+        if (path.Length == 0 && options.NeedOfStore is { } need
+            && StoreDirectory.ProbeDefault(options.Config.DefaultStore) is { } error)
+        {
+            throw RefusalOfDefault(error, need);
+        }
     }
 
     /// <param name="port">The gossip port that is configured.</param>
     /// <param name="reportWait">Gets a line for the operator if the previous agent still has the store.</param>
     /// <param name="error">Why the default store cannot be used; otherwise null.</param>
-    /// <returns>Null if the agent runs without a store.</returns>
+    /// <returns>Null if the agent runs without a store. The options then have no path for one either.</returns>
     /// <exception cref="SerfException">The text for the line <c>Error creating Serf: </c>.</exception>
     public static AgentStore? Open(
         AgentOptions options, ushort port, ILog log, Action<string> reportWait, out string? error)
@@ -116,7 +122,18 @@ internal sealed class AgentStore : HostStore
         catch (SerfException exception)
         {
             directory?.Dispose();
-            error = isDefault ? exception.Message : throw Settings.EventStore.Reject(Prefix + exception.Message);
+            if (!isDefault)
+            {
+                throw Settings.EventStore.Reject(Prefix + exception.Message);
+            }
+
+            if (options.NeedOfStore is { } need)
+            {
+                throw RefusalOfDefault(exception.Message, need);
+            }
+
+            error = exception.Message;
+            options.Config.DefaultStore = "";
             log.Write(
                 LogLevel.Warn,
                 $"agent: Running without an event store: {error}. Set event_store to a directory, or to off");
@@ -162,6 +179,11 @@ internal sealed class AgentStore : HostStore
             Run(static (_, _) => null);
         }
     }
+
+    private static SerfException RefusalOfDefault(string error, string need) => new(Prefix + error)
+    {
+        Hint = $"Set event_store to a directory that only this agent writes, because {need}",
+    };
 
     private static StoreOptions OptionsOf(AgentOptions options, bool isDefault, ushort port) => new()
     {

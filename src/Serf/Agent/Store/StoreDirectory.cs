@@ -58,9 +58,9 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
     /// <exception cref="SerfException">The directory cannot be used.</exception>
     public static StoreDirectory OpenDefault(string path)
     {
-        if (path.Length == 0)
+        if (RefusalOfPlace(path) is { } reason)
         {
-            throw new SerfException("the user has no home directory");
+            throw new SerfException(reason);
         }
 
         for (int end = path.IndexOf('/', 1); end > 0; end = path.IndexOf('/', end + 1))
@@ -72,14 +72,28 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
             }
         }
 
-        // Its owner could put events there for this user's handlers.
-        if (DefaultStore.IsForeign(path))
-        {
-            throw new SerfException($"{path} belongs to another user");
-        }
-
         AwaitEndingAgent(path);
         return new StoreDirectory(path);
+    }
+
+    /// <param name="path">Empty if there is no place for a default store.</param>
+    /// <returns>Why this user cannot have that default store, or null. It creates nothing.</returns>
+    public static string? ProbeDefault(string path)
+    {
+        if (RefusalOfPlace(path) is { } reason)
+        {
+            return reason;
+        }
+
+        string existing = path;
+        while (Libc.CheckAccess(existing) == Libc.ErrorNotFound && Path.GetDirectoryName(existing) is { } parent)
+        {
+            existing = parent;
+        }
+
+        // With the dot, a file in place of a directory is an error too.
+        int error = Libc.CheckAccess(existing + "/.", Libc.AccessDirectory);
+        return error == 0 ? null : $"create {path}: {Errno.Text(error)}";
     }
 
     /// <summary>Waits briefly for an agent that was killed, or that has left and is about to stop.</summary>
@@ -232,6 +246,17 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
         }
 
         Close(ref _lock);
+    }
+
+    private static string? RefusalOfPlace(string path)
+    {
+        if (path.Length == 0)
+        {
+            return "the user has no home directory";
+        }
+
+        // Its owner could put events there for this user's handlers.
+        return DefaultStore.IsForeign(path) ? $"{path} belongs to another user" : null;
     }
 
     private static bool HasStoppingAgent(string path)
