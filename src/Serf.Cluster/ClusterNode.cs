@@ -126,6 +126,9 @@ internal abstract partial class ClusterNode
     /// <summary>The node has fetched events from the store of a member.</summary>
     public bool HasFetchedEvents => _events.Stored is { Writer.FetchedCount: > 0 };
 
+    /// <inheritdoc cref="StoreStatus.SafeFrom"/>
+    public ulong SafeFrom => _events.Stored?.Writer.SafeFrom ?? 0;
+
     public LifecycleState State => _node.State;
 
     /// <inheritdoc cref="NodeContext.IsStopping"/>

@@ -135,8 +135,10 @@ internal sealed class StoredEventQueue : HandlerSource
         IsOpening || position >= Progress.Next || Progress.Open.ContainsKey(position);
 
     /// <summary>There is room for more events from the store.</summary>
-    public bool WantsEvents =>
-        IsBehind && !IsOpening && !IsRemoved && !IsReading && Quarters <= 1;
+    public bool WantsEvents => MayRead && Quarters <= 1;
+
+    /// <summary>The handler needs the stored events from <see cref="Cursor"/> on, and has not asked for them.</summary>
+    public bool MayRead => IsBehind && !IsOpening && !IsRemoved && !IsReading;
 
     public override long ReadyAt
     {

@@ -108,6 +108,13 @@ internal sealed class EventReplay(
     {
         ulong clusterTime = LamportClock.Believed(view.EventTime);
         StoreDigest? digest = ReadDigest(view, now);
+
+        // The gossip layer does not recognise an exchange with this node itself if its address is translated.
+        if (digest?.Node == node.Name)
+        {
+            return;
+        }
+
         if (digest is not null)
         {
             stored!.Writer.Ages.Learn(digest);
@@ -115,12 +122,6 @@ internal sealed class EventReplay(
 
         if (stored is { Return.IsOpen: true })
         {
-            // A list of join addresses may include this node's own, which shows nothing about the cluster.
-            if (digest?.Node == node.Name)
-            {
-                return;
-            }
-
             stored.Replay.OnPeerEvents(EarliestOf(view, digest));
             bool? skipsOld = _firstExchange?.IgnoresOld ?? ignoresOld;
             FirstPeer peer = new(clusterTime, ListsThisNode(view), _hasAnswered, IsAskedToReplay: skipsOld == false);

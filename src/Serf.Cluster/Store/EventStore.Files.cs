@@ -70,7 +70,7 @@ internal sealed partial class EventStore
         ulong total = Sums.TotalFrom(BlockChecksums.BlockOf(Floor));
         StoreStatus status = new(
             Sums.Changes!, total, Floor, HasDamage, HasDamage ? MissingCount : 0, Start, _segments[^1].First,
-            DiskError);
+            SafeFrom, DiskError);
         if (status.Changes.Count == 0 && status == _lastStatus)
         {
             return null;

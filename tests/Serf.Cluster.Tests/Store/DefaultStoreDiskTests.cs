@@ -38,6 +38,20 @@ public sealed class DefaultStoreDiskTests
     }
 
     [Fact]
+    public void An_own_event_that_may_be_coalesced_is_synced_before_it_is_confirmed()
+    {
+        UserEvent own = new(1, ByteString.FromText("purge"), null, coalesce: true) { IsOwn = true };
+        EventStore store = Open();
+        Assert.Null(store.Sync());
+        int syncCount = 0;
+        store.Synced = () => syncCount++;
+
+        Assert.Null(store.Append([own], Now));
+
+        Assert.Equal(1, syncCount);
+    }
+
+    [Fact]
     public void Only_the_job_of_a_batch_is_refused()
     {
         EventStore store = Open();

@@ -133,6 +133,9 @@ internal sealed class StoreWriter : NodePart
     /// <summary>The position at which the last file begins.</summary>
     public ulong LastFilePosition { get; private set; }
 
+    /// <inheritdoc cref="StoreStatus.SafeFrom"/>
+    public ulong SafeFrom { get; private set; }
+
     /// <summary>Files of the store lack events that other members may have.</summary>
     public bool HasDamage { get; private set; }
 
@@ -633,6 +636,7 @@ internal sealed class StoreWriter : NodePart
             _diskError = status.DiskError;
             FirstPosition = status.FirstPosition;
             LastFilePosition = status.LastFilePosition;
+            SafeFrom = status.SafeFrom;
             _storeTotal = status.Total;
             HasDamage = status.HasDamage;
             MissingCount = status.MissingCount;
