@@ -224,25 +224,32 @@ public class CatchUpTests
     [InlineData(false, 20)]
     public void Lost_events_are_counted_if_the_node_first_reaches_itself_or_nobody(bool joinsItself, int seconds)
     {
-        _peer.BeginEvent("first", "");
-        _world.Run(3);
-        _world.Kill(_node);
-        _peer.BeginEvent("missed", "1");
-        _peer.BeginEvent("missed", "2");
-        _world.Run(30);
-        SerfHost newer = _world.Add("newer", _options with { ReplaysOnJoin = false }, _swim, store: new MemoryDirectory());
-        newer.Join([_peer], ignoreOld: true);
-        _world.Run(6);
-        _world.Kill(_peer);
-        _world.Run(60);
+        ClusterWorld world = new(58);
+        MemoryDirectory folder = new();
+        SerfHost AddStore(string name) => world.Add(name, _options with { EventBufferCount = 16 }, _swim,
+            store: new MemoryDirectory { Limits = folder.Limits with { SizeMax = 8 * 1024, SegmentSize = 1024 } });
+        SerfHost[] peers = [AddStore("a"), AddStore("b")];
+        SerfHost node = world.Add("node", _options, _swim, store: folder);
+        peers[0].Join([peers[1], node]);
+        world.Run(6);
+        peers[0].BeginEvent("first", "");
+        world.Run(3);
+        world.Kill(node);
+        for (int number = 0; number < 300; number++)
+        {
+            peers[0].BeginEvent("missed", $"{number}".PadRight(80));
+            world.Run(0.05);
+        }
 
-        _node = _world.Add("n1", _options, _swim, NodeAddress.FromIPv4(0x0A020001, 7946), store: _folder);
-        _node.Join(joinsItself ? [_node] : []);
-        _world.Run(seconds);
-        _node.Join([newer]);
-        _world.Run(60);
+        world.Run(30);
+        node = world.Add("node", _options, _swim, NodeAddress.FromIPv4(0x0A020001, 7946), store: folder);
+        node.Join(joinsItself ? [node] : []);
+        world.Run(seconds);
+        node.Join([peers[0]]);
+        world.Run(10);
 
-        Assert.Equal(2UL, _node.Serf.LostEventCount);
+        Assert.InRange(node.CountOf("user missed"), 1, 299);
+        Assert.Equal(300 - node.CountOf("user missed"), (int)node.Serf.LostEventCount);
     }
 
     [Theory]

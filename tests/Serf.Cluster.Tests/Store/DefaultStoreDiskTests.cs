@@ -41,14 +41,11 @@ public sealed class DefaultStoreDiskTests
     public void An_own_event_that_may_be_coalesced_is_synced_before_it_is_confirmed()
     {
         UserEvent own = new(1, ByteString.FromText("purge"), null, coalesce: true) { IsOwn = true };
-        EventStore store = Open();
-        Assert.Null(store.Sync());
-        int syncCount = 0;
-        store.Synced = () => syncCount++;
+        Assert.Null(Open().Append([own], Now));
 
-        Assert.Null(store.Append([own], Now));
+        _disk.LosePower();
 
-        Assert.Equal(1, syncCount);
+        Assert.Equal([1UL], TimesIn(Open()));
     }
 
     [Fact]

@@ -201,7 +201,10 @@ internal sealed class CatchUp(
         }
 
         _transfer = null;
-        if (common is not null && clusterTime > Math.Max(before, peer.BroughtTime) + BlockChecksums.BlockSize)
+
+        // A node that returns may have stopped waiting for its first peer. It must still find out what is lost.
+        bool isFarBehind = clusterTime > Math.Max(before, peer.BroughtTime) + BlockChecksums.BlockSize;
+        if (common is not null && (isFarBehind || eventState.MissedFrom is not null))
         {
             FallBehind(now);
         }
