@@ -95,6 +95,7 @@ internal sealed class EventReplay(
         // them that the state has all that it has missed, and deliver them ahead of those that it lacks. A store brings
         // them back after a restart. Without one, a later join may have raised the cutoff above a past that is whole.
         from = Math.Max(from, stored is null ? eventState.EmptyBefore : eventState.TimeMin);
+        from = Math.Max(from, eventState.ExpiredBefore);
         eventState.Buffer.CopyTo(sent, from, eventState.Clock.Time, FetchedByPeerFrom(dialled));
         Add(sent, ref state);
     }

@@ -49,7 +49,8 @@ internal sealed partial class EventStore
             IndexNext();
         }
 
-        DropExcess(now, mayCompact);
+        DropExpired(wallTime, now);
+        DropExcess(mayCompact);
         if (!mayPackMore)
         {
             // A burst has made them large. Until its files are packed, each would need new memory.
@@ -114,8 +115,7 @@ internal sealed partial class EventStore
             return true;
         }
 
-        bool isNeeded = FirstNeeded?.Invoke() < _segments[0].End;
-        if (isNeeded && !dropsNeeded)
+        if (IsNeeded(_segments[0]) && !dropsNeeded)
         {
             return false;
         }
@@ -134,23 +134,20 @@ internal sealed partial class EventStore
 
     private bool HasFiles => _segments.Count > 1 || _segments[0].Count > 0;
 
-    private bool ExceedsLimit(Instant now) => HasFiles && (IsOverfull || _ages.IsTooOld(_segments[0], now));
+    private bool IsNeeded(StoreSegment segment) => FirstNeeded?.Invoke() < segment.End;
 
-    private void DropExcess(Instant now, bool mayCompact)
+    private void DropExcess(bool mayCompact)
     {
-        while (ExceedsLimit(now))
+        while (HasFiles && IsOverfull)
         {
             // Packed files are much smaller, so there may be no need to drop any.
-            if (IsOverfull)
+            if (PackNext())
             {
-                if (PackNext())
-                {
-                    continue;
-                }
+                continue;
             }
 
             // Finished jobs give way first.
-            if (mayCompact && !_ages.IsTooOld(_segments[0], now))
+            if (mayCompact)
             {
                 break;
             }

@@ -272,6 +272,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue, IQueueDirecto
         }
 
         OnStoreSeen(now);
+        _table.Journal!.CompactLater(now);
         _staleIds.ForEach(stale => Retime(stale.Stored, stale.Sent, now));
         _staleIds.Clear();
         Conditions.OnStarted(now);

@@ -127,6 +127,9 @@ internal sealed class StoreWriter : NodePart
     /// <summary>The store accepts no event of an earlier Lamport time.</summary>
     public ulong Floor { get; private set; }
 
+    /// <summary>Peers get no event of an earlier Lamport time from the store.</summary>
+    public ulong OfferedFloor => Math.Max(Floor, _eventState.ExpiredBefore);
+
     /// <summary>The position of the oldest event.</summary>
     public ulong FirstPosition { get; private set; }
 
@@ -382,7 +385,7 @@ internal sealed class StoreWriter : NodePart
             {
                 if (isCompactionDue)
                 {
-                    Compact(files, now);
+                    Compact(files);
                 }
 
                 if (mayPackMore)
@@ -406,10 +409,10 @@ internal sealed class StoreWriter : NodePart
     }
 
     // Only this thread knows which jobs have finished.
-    private void Compact(List<OldFile> files, Instant now)
+    private void Compact(List<OldFile> files)
     {
         FinishedJobs finished = Node.Queues.FindFinishedJobs(files);
-        Run(store => store.Compact(finished, now));
+        Run(store => store.Compact(finished));
     }
 
     private void WriteTest(Action<string?, Instant>? written) => Run((store, _) =>
@@ -633,6 +636,7 @@ internal sealed class StoreWriter : NodePart
         if (status is not null)
         {
             Floor = Math.Max(Floor, status.Floor);
+            _eventState.ExpiredBefore = status.ExpiredBefore;
             _diskError = status.DiskError;
             FirstPosition = status.FirstPosition;
             LastFilePosition = status.LastFilePosition;

@@ -13,8 +13,6 @@ namespace Serf.Cluster.Store.Repair;
 /// <summary>Opens the files of an event store, even after a crash or a power failure.</summary>
 internal static class StoreLoader
 {
-    private const string DamagedPrefix = "damaged-";
-
     /// <exception cref="SerfException">The files cannot be read, or a later version has written
     /// them.</exception>
     public static EventStore Open(IStoreDirectory directory, StoreOptions options, ILog log)
@@ -246,7 +244,7 @@ internal static class StoreLoader
         if (files.Content is { } lost)
         {
             log.Write(LogLevel.Err, $"serf: Event store: {lost.Name} is damaged, setting it aside");
-            Check(directory.Move(lost.Name, DamagedPrefix + lost.Name));
+            Check(directory.Move(lost.Name, StoreRepair.DamagedPrefix + lost.Name));
         }
 
         return null;

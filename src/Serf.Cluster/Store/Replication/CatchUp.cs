@@ -152,7 +152,7 @@ internal sealed class CatchUp(
             writer.SetLineages([new StoreLineage(id, since)]);
         }
 
-        StoreDigest digest = new() { Node = Node.Name, Floor = writer.Floor, KeptSum = Node.Observer.StateSum };
+        StoreDigest digest = new() { Node = Node.Name, Floor = writer.OfferedFloor, KeptSum = Node.Observer.StateSum };
         digest.IsTentative = isTentative;
         digest.SawNoStore = peer is { IsTentative: true } && WasWithoutStore(members.Find(peer.Node.Span));
         foreach (StoreLineage lineage in writer.Lineages)

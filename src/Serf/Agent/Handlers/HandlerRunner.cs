@@ -142,6 +142,17 @@ internal sealed class HandlerRunner : IAgentHandlers, IDisposable
         Start();
     }
 
+    /// <summary>Drops old output files. Any thread.</summary>
+    /// <param name="time">Milliseconds since 1970.</param>
+    public void RemoveOutputsBefore(long time)
+    {
+        // An agent that has never run anything needs no handler thread.
+        if (Loop.Outputs.HasDirectory)
+        {
+            Do(_ => Loop.Outputs.RemoveBefore(time));
+        }
+    }
+
     /// <inheritdoc/>
     public void OnStoreSynced() => _inbox.Post(() => Loop.Scheduler.Checkpoints.OnStoreSynced());
 
