@@ -508,7 +508,7 @@ public sealed class DefaultStoreTests : BlackboxTest
 
         AwaitRecorded("runs", 1);
         Assert.All([agent, other, off], static one => Eventually.True(
-            "the alarm", Eventually.Patience, () => one.Cli("top").Output.Contains("a is running without an event store (create /proc/none", StringComparison.Ordinal), () => one.Cli("top").Output));
+            "the alarm", Eventually.Patience, () => one.Cli("top").Output.Contains("a is running without an event store\n- create /proc/none", StringComparison.Ordinal), () => one.Cli("top").Output));
     }
 
     [Theory]
@@ -521,7 +521,7 @@ public sealed class DefaultStoreTests : BlackboxTest
         string key = Convert.ToBase64String(Enumerable.Repeat((byte)9, 32).ToArray());
         string signer = CliResult.Of(Binaries.Ours, "keygen", "-sign", PathOf("anna.key")).Output.Trim();
         string config = Write("agent.json", takesCommands
-            ? $$"""{"encrypt_key": "{{key}}", "run_signers": ["{{signer}}"]}"""
+            ? $$"""{"encrypt_key": "{{key}}", "run_signers": ["anna:{{signer}}"]}"""
             : """{"event_handlers": ["one:mail=true"]}""");
         string address = NextAddress();
         string[] arguments = ["agent", $"-check={isCheck}", "-node=a", "-bind=" + address, $"-rpc-addr={address}:{Agent.RpcPort}", "-config-file=" + config];
