@@ -1,5 +1,4 @@
 using System;
-using System.Collections.Generic;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Wire.Messages;
@@ -111,6 +110,9 @@ internal sealed record SerfOptions
 
     /// <summary>A hash of the addresses that the node is configured to join.</summary>
     public ulong JoinHash { get; init; }
+
+    /// <summary>The work in the event store goes with the node, also into another cluster.</summary>
+    public bool TakesWorkAlong { get; init; }
 
     /// <summary>How many addresses the node is configured to join.</summary>
     public int JoinAddressCount { get; init; }

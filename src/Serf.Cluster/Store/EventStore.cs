@@ -549,6 +549,7 @@ internal sealed partial class EventStore
         AddRecords(last, _output.Written[end..]);
         _known.EndBatch();
         _index.Write(last.First);
+        Fallback?.Record(new UnsavedProgress(TimeMax, End));
         return null;
     }
 

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Store;
 using Serf.Primitives;

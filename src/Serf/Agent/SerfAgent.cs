@@ -94,7 +94,8 @@ internal sealed class SerfAgent
         Keyring? keyring = Validate(options, serfOptions, keys);
         ClusterFile.ThrowIfForeign(ClusterFile.PathOf(options.Config), options.Get(Settings.KeyringFile));
         _snapshot = AgentSnapshot.Open(options, log, metrics);
-        _store = AgentStore.Open(options, network.Bind.Port, log, log.Console.Output, out string? storeError);
+        _store = AgentStore.Open(options, log, log.Console.Output, out string? storeError);
+        LeftStores.Report(options.Config, log);
         _options = options;
 
         // Without a store, handlers wait for no file but the signatures.

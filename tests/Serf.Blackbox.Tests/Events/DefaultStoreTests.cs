@@ -131,66 +131,11 @@ public sealed class DefaultStoreTests : BlackboxTest
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void Nothing_from_before_a_restart_runs_on_another_cluster(bool hadPeer)
-    {
-        Agent trial = Start("b");
-        if (hadPeer)
-        {
-            Start("old", "-join=" + trial.Gossip);
-        }
-
-        trial.Run("queue", "-create", "mail");
-        trial.Run("event", "mail", "trial");
-        trial.Run("event", "-coalesce=false", "wipe", "trial");
-        Stop(trial);
-        Agent server = Start("a", "-event-handler=user:wipe=" + Recorder("runs"), "-event-handler=one:mail=" + Recorder("jobs"));
-
-        Agent moved = Restart(trial, "-join=" + server.Gossip, "-event-handler=user:note=" + Recorder("notes"));
-        moved.Process.WaitForOutput("1 jobs of 'mail' are dropped");
-        moved.Run("event", "-coalesce=false", "wipe", "real");
-        moved.Run("event", "mail", "real");
-        AwaitRecorded("jobs", 1);
-        server.Run("event", "-coalesce=false", "note");
-
-        AwaitRecorded("notes", 1);
-        Assert.EndsWith("|real", Assert.Single(AwaitRecorded("runs", 1)), StringComparison.Ordinal);
-        Assert.EndsWith("|real", Assert.Single(Recorded("jobs")), StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_cluster_that_remembers_the_name_gets_nothing_from_a_visit_to_another(bool meetsNoStoreFirst)
-    {
-        Agent server = Start("a", "-event-handler=user:wipe=" + Recorder("runs"), "-event-handler=one:mail=" + Recorder("jobs"));
-        Agent entrance = meetsNoStoreFirst ? Start("plain", "-event-store=off", "-join=" + server.Gossip) : server;
-        Agent laptop = Start("laptop", "-join=" + entrance.Gossip);
-        laptop.Run("event", "-wait", "-coalesce=false", "wipe", "before");
-        Stop(laptop);
-        Agent staging = Start("staging");
-        laptop = Restart(laptop, "-join=" + staging.Gossip);
-        laptop.Run("queue", "-create", "mail");
-        laptop.Run("event", "mail", "trial");
-        laptop.Run("event", "-coalesce=false", "wipe", "trial");
-        Stop(laptop);
-
-        laptop = Restart(laptop, "-join=" + entrance.Gossip);
-        laptop.Process.WaitForOutput("1 jobs of 'mail' are dropped");
-        laptop.Run("event", "-coalesce=false", "wipe", "real");
-        laptop.Run("event", "mail", "real");
-
-        Assert.EndsWith("|real", Assert.Single(AwaitRecorded("jobs", 1)), StringComparison.Ordinal);
-        AwaitRecorded("runs", 2);
-        Assert.Equal(["before", "real"], PayloadsOf("wipe"));
-    }
-
-    [Theory]
-    [InlineData(true, false)]
-    [InlineData(false, true)]
-    [InlineData(false, false)]
-    public void A_join_fails_if_its_replay_in_another_cluster_would_be_short(bool hasStore, bool hasMemberWithStore)
+    [InlineData(true, false, 3)]
+    [InlineData(true, true, 2)]
+    [InlineData(false, true, 2)]
+    [InlineData(false, false, 2)]
+    public void A_join_fails_if_its_replay_in_another_cluster_would_be_short(bool hasStore, bool hasMemberWithStore, int time)
     {
         Agent laptop = Start("laptop", "-join=" + Start("staging").Gossip);
         laptop.Run("event", "-coalesce=false", "item", "trial");
@@ -208,7 +153,7 @@ public sealed class DefaultStoreTests : BlackboxTest
         CliResult join = laptop.Cli("join", "-replay", server.Gossip);
 
         Assert.Equal(1, join.ExitCode);
-        Assert.Contains("cannot replay the events before Lamport time 2,", join.Error, StringComparison.Ordinal);
+        Assert.Contains($"cannot replay the events before Lamport time {time},", join.Error, StringComparison.Ordinal);
         Assert.Equal(join.Error, laptop.Cli("join", "-replay", server.Gossip).Error);
         Stop(laptop);
         Restart(laptop, "-replay", "-event-handler=user=" + Recorder("runs")).Run("join", "-replay", server.Gossip);
@@ -321,27 +266,6 @@ public sealed class DefaultStoreTests : BlackboxTest
     }
 
     [Fact]
-    public void A_join_by_hand_takes_no_job_along_from_the_cluster_of_the_configured_address()
-    {
-        Agent staging = Start("staging");
-        string configured = "-retry-join=" + staging.Gossip;
-        Agent laptop = Start("laptop", configured);
-        laptop.AwaitStatuses("laptop=alive staging=alive");
-        laptop.Run("queue", "-create", "mail");
-        laptop.Run("event", "mail", "trial");
-        Stop(laptop);
-        Stop(staging);
-        Agent server = Start("a", "-event-handler=one:mail=" + Recorder("jobs"));
-
-        laptop = Restart(laptop, configured);
-        laptop.Run("join", server.Gossip);
-        laptop.Process.WaitForOutput("1 jobs of 'mail' are dropped");
-        server.Run("event", "mail", "real");
-
-        Assert.EndsWith("|real", Assert.Single(AwaitRecorded("jobs", 1)), StringComparison.Ordinal);
-    }
-
-    [Fact]
     public void A_member_that_returns_to_new_members_through_one_without_a_store_keeps_its_jobs()
     {
         Agent old = Start("old");
@@ -436,23 +360,6 @@ public sealed class DefaultStoreTests : BlackboxTest
         AwaitRecorded("jobs", 2);
         AwaitRecorded("runs", 2);
         Assert.Equal(["early", "real"], PayloadsOf("wipe"));
-    }
-
-    [Fact]
-    public void The_first_node_of_a_cluster_on_another_port_passes_no_earlier_job_on()
-    {
-        Agent seed = Start("a");
-        seed.Run("queue", "-create", "mail");
-        seed.Run("event", "mail", "earlier");
-        Stop(seed);
-        string address = $"{seed.Address}:{Agent.GossipPort + 1}";
-        seed = Restart(seed, "-bind=" + address);
-
-        Agent worker = Start("b", "-join=" + address, "-event-handler=one:mail=" + Recorder("jobs"));
-        seed.Process.WaitForOutput("1 jobs of 'mail' are dropped");
-        worker.Run("event", "mail", "real");
-
-        Assert.EndsWith("|real", Assert.Single(AwaitRecorded("jobs", 1)), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -554,14 +461,6 @@ public sealed class DefaultStoreTests : BlackboxTest
         Agent agent = StartWith("a", new() { [StateHome.Variable] = "", ["HOME"] = StateHome.Current });
 
         agent.Process.WaitForOutput($"Storing events in {StateHome.Current}/.local/state/serf/stores/a");
-    }
-
-    [Fact]
-    public void A_second_agent_of_the_same_name_starts_without_the_store()
-    {
-        Start("a");
-
-        Start("a").Process.WaitForOutput("is in use by another agent");
     }
 
     [Fact]

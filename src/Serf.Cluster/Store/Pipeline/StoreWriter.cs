@@ -64,6 +64,9 @@ internal sealed class StoreWriter : NodePart
     private readonly Queue<(ulong Count, Action<string?, Instant> Written)> _followers = new();
     private List<Kept> _waiting = [];
 
+    // The recent events of earlier agents, until the node knows its cluster.
+    private List<UserEvent> _withheld = [];
+
     // The list of the last batch, which takes turns with the waiting one.
     private List<Kept> _spare = [];
     private ulong _keptCount;
@@ -290,6 +293,17 @@ internal sealed class StoreWriter : NodePart
     {
         Lineages = lineages;
         Run((store, _) => store.SetLineages(lineages) is { } error ? _ => Report(error) : null);
+    }
+
+    /// <param name="isReplayed">From now on, this node's states carry the recent events of earlier agents.</param>
+    public void EndWithholding(bool isReplayed)
+    {
+        if (isReplayed)
+        {
+            _withheld.ForEach(stored => _eventState.Offer(stored));
+        }
+
+        _withheld = [];
     }
 
     /// <inheritdoc cref="EventStore.LeaveCluster"/>
@@ -703,8 +717,15 @@ internal sealed class StoreWriter : NodePart
         _eventState.TimeMin = Math.Max(_eventState.TimeMin, Math.Max(store.Floor, ArrivalOf(store, first)));
     }
 
-    // The first peer gets the recent events before a default store knows whether that peer is of its cluster.
-    private void Remember(UserEvent stored) => _eventState.Offer(stored, isWithheld: Node.HasDefaultStore);
+    // The first peer gets the recent events before the node knows whether that peer is of its cluster.
+    private void Remember(UserEvent stored)
+    {
+        _eventState.Offer(stored, isWithheld: true);
+        if (stored.LamportTime >= _eventState.Buffer.WholeFrom)
+        {
+            _withheld.Add(stored);
+        }
+    }
 
     // Events from before the node joined its cluster are not delivered after a restart either. Stores of the
     // first release do not record that time: it is before their lineages, or before their first event.

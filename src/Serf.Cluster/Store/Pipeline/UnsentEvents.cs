@@ -90,6 +90,16 @@ internal sealed class UnsentEvents(
         _mayHaveSent = false;
     }
 
+    /// <summary>As <see cref="SkipEarlierAgents"/>, for events that other stores are to fetch.</summary>
+    public void LeaveEarlierToStores(ulong position)
+    {
+        // Some nodes may have them under new times already, and then all must get those.
+        if (_place.Shift == 0)
+        {
+            SkipEarlierAgents(position);
+        }
+    }
+
     /// <returns>0 in place of an event that the store does not pass on. Peers would wait for it.</returns>
     public ulong AsPrevious(ulong time) => time < writer.Floor ? 0 : time;
 

@@ -17,9 +17,15 @@ internal static class StoreLoader
     /// them.</exception>
     public static EventStore Open(IStoreDirectory directory, StoreOptions options, ILog log)
     {
-        StoreHeader head = options.IsDefault
-            ? OpenDefault(ref directory, options, log)
-            : ReadHead(directory, options, log);
+        bool lacksEvents = StoreSalvage.Find(directory, FallbackDirectory.MarkerFile) is not null;
+        UnsavedProgress? unsaved = UnsavedProgress.Find(directory);
+        if (options.IsDefault)
+        {
+            directory = new FallbackDirectory(directory, log) { IsOpening = true };
+        }
+
+        StoreHeader head = ReadHead(directory, options, log);
+        head.IsStale |= lacksEvents && unsaved is null;
         StoreRepair.Resume(directory);
         List<StoreSegment> segments = [];
 
@@ -62,6 +68,11 @@ internal static class StoreLoader
         }
 
         EventStore store = new(directory, options, head, segments, log);
+        if (lacksEvents || unsaved is not null)
+        {
+            TakeMarkers(directory, store, head, unsaved ?? default);
+        }
+
         store.Isolate();
         if (directory is FallbackDirectory fallback)
         {
@@ -76,36 +87,16 @@ internal static class StoreLoader
         return store;
     }
 
-    /// <param name="directory">Is replaced by one that outlasts a failing disk.</param>
-    private static StoreHeader OpenDefault(ref IStoreDirectory directory, StoreOptions options, ILog log)
+    // The markers go only when the head has what they say.
+    private static void TakeMarkers(
+        IStoreDirectory directory, EventStore store, StoreHeader head, UnsavedProgress unsaved)
     {
-        bool lacksEvents = StoreSalvage.Find(directory, FallbackDirectory.MarkerFile) is not null;
-        directory = new FallbackDirectory(directory, log) { IsOpening = true };
-        StoreHeader head = ReadHead(directory, options, log);
-
-        // A store that was configured before, or is from release 1.24, lacks the line. That does not make this another
-        // machine.
-        if (head.Machine == 0 && options.Machine != 0)
-        {
-            head.Machine = options.Machine;
-            _ = head.Write(directory);
-        }
-
-        // A copy in a machine's image is as old as the image. On another port, the name may be that of another node.
-        if (lacksEvents || head.Machine != options.Machine)
-        {
-            head.IsStale = true;
-            head.IsDisplaced = head.Machine != options.Machine;
-            head.Machine = options.Machine;
-            _ = head.Write(directory);
-        }
-
-        if (lacksEvents)
+        store.SkipUnsaved(unsaved);
+        if (head.Write(directory) is null)
         {
             directory.Remove(FallbackDirectory.MarkerFile);
+            directory.Remove(unsaved.File);
         }
-
-        return head;
     }
 
     private static StoreHeader ReadHead(IStoreDirectory directory, StoreOptions options, ILog log)
@@ -135,7 +126,7 @@ internal static class StoreLoader
         }
 
         // Without a head the oldest file shows where the store starts.
-        StoreHeader fresh = new() { Node = options.Node, Machine = options.Machine };
+        StoreHeader fresh = new() { Node = options.Node };
         List<SegmentFiles> found = FindSegments(directory, fresh);
         fresh.Start = found.Count > 0 ? found[0].First : 0;
         fresh.Unsent = found.Count > 0 ? null : new UnsentRange(0);

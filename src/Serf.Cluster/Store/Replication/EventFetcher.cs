@@ -19,7 +19,7 @@ namespace Serf.Cluster.Store.Replication;
 /// </summary>
 internal sealed class EventFetcher(
     NodeContext node, UserEventState eventState, StoreWriter writer, ReorderBuffer reorderBuffer, PeerClient peers,
-    BroadcastQueues broadcasts)
+    BroadcastQueues broadcasts, StartCutoff cutoff)
     : NodePart(node)
 {
     // The maximum number of events of one piece that are gossiped to members that may lack them too. If there
@@ -42,6 +42,8 @@ internal sealed class EventFetcher(
 
     private readonly Queue<RangeRequest> _queued = new();
     private readonly List<RangeRequest> _open = [];
+
+    private readonly long _startedAt = node.WallTime;
 
     // The member that has answered while others were overdue. Its link is not what holds them up.
     private ClusterMember? _lastSource;
@@ -199,6 +201,11 @@ internal sealed class EventFetcher(
 
     private void Add(List<UserEvent> events, ClusterMember member, Instant now)
     {
+        if (events.FindAll(cutoff.Excludes) is [_, ..] excluded)
+        {
+            writer.Run(store => store.KeepForPeers(excluded));
+        }
+
         List<UserEvent> update = [];
         int size = 0;
         foreach (UserEvent userEvent in events)
@@ -207,7 +214,14 @@ internal sealed class EventFetcher(
             eventState.Clock.Witness(userEvent.LamportTime);
             eventState.FetchedUntil = Math.Max(eventState.FetchedUntil, userEvent.LamportTime + 1);
             eventState.Missed.RecordArrival(userEvent.LamportTime);
-            if (eventState.Offer(userEvent) == EventVerdict.New)
+            bool isNew = eventState.Offer(userEvent) == EventVerdict.New;
+            if (cutoff.Excludes(userEvent))
+            {
+                reorderBuffer.Record(userEvent);
+                continue;
+            }
+
+            if (isNew)
             {
                 update.Add(userEvent);
                 size += userEvent.WireName.Length + (userEvent.Payload?.Length ?? 0);
@@ -224,7 +238,8 @@ internal sealed class EventFetcher(
         else if (!eventState.IsCatchingUp)
         {
             // This node was not behind, but still lacked these events. Other members may lack them too.
-            update.ForEach(broadcasts.AddEvent);
+            // Those from before its start were not lost by chance, and a new node would take them for live ones.
+            update.FindAll(one => one.AcceptedAt >= _startedAt).ForEach(broadcasts.AddEvent);
         }
     }
 }

@@ -7,6 +7,7 @@ using Serf.Agent.Discovery;
 using Serf.Agent.Handlers;
 using Serf.Agent.Signing;
 using Serf.Agent.State;
+using Serf.Agent.Store;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
@@ -218,6 +219,7 @@ internal sealed record AgentOptions
         ReplaysOnJoin = Config.Get(Settings.ReplayOnJoin),
         ExpectsPeers = Config.Has(Settings.StartJoin) || Config.Has(Settings.RetryJoin),
         JoinHash = HashOf([.. StartJoin, .. RetryJoin]),
+        TakesWorkAlong = Get(Settings.TakeAlong),
         JoinAddressCount =
             new HashSet<string>([.. Get(Settings.StartJoin), .. Get(Settings.RetryJoin)]).Count,
         HasSeeds = Config.Has(Settings.StartJoin) || Config.Has(Settings.RetryJoin),
@@ -333,7 +335,8 @@ internal sealed record AgentOptions
         }
         else if (!config.ReplaysAtEachStart && machine.DefaultStores() is { Length: > 0 } parent)
         {
-            config.DefaultStore = $"{parent}/{DefaultStore.NameOf(config.Get(Settings.NodeName))}";
+            string first = $"{parent}/{DefaultStore.NameOf(config.Get(Settings.NodeName))}";
+            config.DefaultStore = StoreOwner.Of(config).FindStore(first);
         }
     }
 

@@ -556,6 +556,13 @@ internal static class Settings
         WrongNames = ["rejoin_on_leave"],
     };
 
+    public static readonly BoolSetting TakeAlong = new("take_along", Joining)
+    {
+        Flag = "take-along",
+        Help = "Take the jobs, deploys and kept events in the event store along into another cluster. Without this, "
+            + "such a join fails.",
+    };
+
     public static readonly BoolSetting DisableNameResolution = new("disable_name_resolution", Node)
     {
         Help = "Do not resolve conflicts between two nodes with the same name. By default the members "

@@ -1,9 +1,9 @@
 using System;
 using System.Collections.Generic;
+using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Agent.Handlers;
-using Serf.Cluster;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Repair;
@@ -26,9 +26,6 @@ internal sealed class AgentStore : HostStore
     // Results that arrive within this time are batched into one write.
     private const int GatherMilliseconds = 2;
 
-    private const string MachineIdPath = "/etc/machine-id";
-    private const int MachineIdSize = 32;
-
     private readonly StoreDirectory _directory;
     private readonly WorkerThread<StoreWork> _thread;
     private NodeLoop? _loop;
@@ -45,10 +42,18 @@ internal sealed class AgentStore : HostStore
         _directory = directory;
         _thread = new WorkerThread<StoreWork>("events", Handle);
         Checkpoints = new CheckpointDirectory(path, store.End, log);
-        if (store.IsDisplaced)
+        if (store.UnsavedEnd > 0)
         {
-            log.Write(LogLevel.Info, "agent: The event store is from another machine or port, so handlers begin anew");
-            Checkpoints.RemoveAll();
+            ulong finishedEnd = Math.Clamp(Checkpoints.FirstUnfinished(), store.End, store.UnsavedEnd);
+            store.UnrunCount = store.UnsavedEnd - finishedEnd;
+        }
+
+        if (store.UnrunCount > 0)
+        {
+            agentLog.Write(
+                LogLevel.Warn,
+                $"agent: Up to {store.UnrunCount} events are lost: they waited for a handler, and the disk had not "
+                + "taken them when the last agent ended");
         }
 
         Votes = new VoteStore(
@@ -80,13 +85,11 @@ internal sealed class AgentStore : HostStore
         }
     }
 
-    /// <param name="port">The gossip port that is configured.</param>
     /// <param name="reportWait">Gets a line for the operator if the previous agent still has the store.</param>
     /// <param name="error">Why the default store cannot be used; otherwise null.</param>
     /// <returns>Null if the agent runs without a store. The options then have no path for one either.</returns>
     /// <exception cref="SerfException">The text for the line <c>Error creating Serf: </c>.</exception>
-    public static AgentStore? Open(
-        AgentOptions options, ushort port, ILog log, Action<string> reportWait, out string? error)
+    public static AgentStore? Open(AgentOptions options, ILog log, Action<string> reportWait, out string? error)
     {
         error = null;
         if (options.Config.ReplaysAtEachStart)
@@ -105,8 +108,9 @@ internal sealed class AgentStore : HostStore
         try
         {
             StoreDirectory.AwaitStoppingAgent(path, reportWait);
-            directory = isDefault ? StoreDirectory.OpenDefault(path) : new StoreDirectory(path);
-            EventStore store = StoreLoader.Open(directory, OptionsOf(options, isDefault, port), log);
+            directory = isDefault ? OpenDefault(options.Config) : new StoreDirectory(path);
+            path = options.Config.StorePath;
+            EventStore store = StoreLoader.Open(directory, OptionsOf(options, isDefault), log);
             directory.Restored = file =>
             {
                 log.Write(LogLevel.Err, $"serf: Event store: {file} was deleted and has been rewritten");
@@ -185,25 +189,37 @@ internal sealed class AgentStore : HostStore
         Hint = $"Set event_store to a directory that only this agent writes, because {need}",
     };
 
-    private static StoreOptions OptionsOf(AgentOptions options, bool isDefault, ushort port) => new()
+    private static StoreOptions OptionsOf(AgentOptions options, bool isDefault) => new()
     {
         Node = ByteString.FromText(options.Get(Settings.NodeName)),
         IsDefault = isDefault,
-        Machine = isDefault ? FingerprintOfMachine() ^ port : 0,
         SizeMax = options.Get(Settings.EventStoreSize),
         AgeMax = options.Get(Settings.EventStoreAge),
         OnPieceLoaded = new GarbageLimit().Enforce,
     };
 
-    private static ulong FingerprintOfMachine()
+    private static StoreDirectory OpenDefault(AgentConfig config)
     {
+        StoreOwner owner = StoreOwner.Of(config);
+        string path = config.DefaultStore;
         try
         {
-            return RecordFile.Read(MachineIdPath, MachineIdSize) is { Length: > 0 } id ? EventId.Of(0, id, []).Hash : 0;
+            StoreDirectory directory = StoreDirectory.OpenDefault(path);
+            owner.Claim(directory);
+            return directory;
         }
-        catch (SerfException)
+        catch (SerfException) when (StoreDirectory.IsInUse(path))
         {
-            return 0;
+            // Another agent has started at the same moment, and claims the directory meanwhile.
+            StoreDirectory.AwaitEndingAgent(path);
+            string node = config.Get(Settings.NodeName);
+            config.DefaultStore = owner.FindStore(Path.Join(Path.GetDirectoryName(path), DefaultStore.NameOf(node)));
+            if (config.DefaultStore == path)
+            {
+                throw;
+            }
+
+            return OpenDefault(config);
         }
     }
 
@@ -257,7 +273,7 @@ internal sealed class AgentStore : HostStore
         if (_thread.IsLastBatch)
         {
             _ = WriteNotes();
-            _ = Events.Sync();
+            Events.Close();
             _directory.Dispose();
         }
 

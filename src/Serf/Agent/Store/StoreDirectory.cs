@@ -259,7 +259,8 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
         return DefaultStore.IsForeign(path) ? $"{path} belongs to another user" : null;
     }
 
-    private static bool HasStoppingAgent(string path)
+    /// <summary>Whether an agent holds this event store after <see cref="AnnounceStop"/>.</summary>
+    public static bool HasStoppingAgent(string path)
     {
         int descriptor = Libc.OpenFile(Path.Join(path, LockFile), Libc.OpenReadWrite);
         bool isShared = descriptor >= 0
