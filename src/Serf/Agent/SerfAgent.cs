@@ -528,7 +528,7 @@ internal sealed class SerfAgent
         {
             handlers.UseStore(_store.Checkpoints);
             handlers.Commands.UseDirectory(path + "/commands", _options.Get(Settings.NodeName), callbacks.Interrupted);
-            _store.Events.Aged = time => handlers.RemoveOutputsBefore(time);
+            _store.Events.Aged += handlers.RemoveOutputsBefore;
         }
 
         return handlers;

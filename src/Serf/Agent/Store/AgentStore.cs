@@ -28,6 +28,7 @@ internal sealed class AgentStore : HostStore
 
     private readonly StoreDirectory _directory;
     private readonly WorkerThread<StoreWork> _thread;
+    private readonly UnusedStores _unused;
     private NodeLoop? _loop;
 
     // Records that wait for the disk. They are written as one batch.
@@ -41,6 +42,9 @@ internal sealed class AgentStore : HostStore
         ILog log = store.Options.IsDefault ? new DiskErrorFilter(agentLog, store) : agentLog;
         _directory = directory;
         _thread = new WorkerThread<StoreWork>("events", Handle);
+        _unused = new UnusedStores(
+            DefaultStore.ParentOf(Environment.GetEnvironmentVariable), store.Options.AgeMax, agentLog);
+        store.Aged += _ => SweepUnused();
         Checkpoints = new CheckpointDirectory(path, store.End, log);
         if (store.UnsavedEnd > 0)
         {
@@ -149,6 +153,11 @@ internal sealed class AgentStore : HostStore
     {
         _loop = loop;
         _thread.Start();
+        Run((_, _) =>
+        {
+            SweepUnused();
+            return null;
+        });
     }
 
     public override void Run(StoreWork work) => _thread.Add(work);
@@ -221,6 +230,12 @@ internal sealed class AgentStore : HostStore
 
             return OpenDefault(config);
         }
+    }
+
+    private void SweepUnused()
+    {
+        UnusedStores.RecordUse(_directory, Events.Options);
+        _unused.Sweep(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
     }
 
     // A vote does not wait for a sync of the events.

@@ -14,9 +14,10 @@ namespace Serf.Agent.Store;
 /// <summary>The files of an event store. While it is open, no other agent can use the directory.</summary>
 internal sealed class StoreDirectory : IStoreDirectory, IDisposable
 {
+    public const string LockFile = "lock";
+
     private const uint DirectoryMode = 0x1C0; // rwx------
     private const uint FileMode = 0x180; // rw-------
-    private const string LockFile = "lock";
     private const int OpenCountMax = 3;
 
     // Longer than a stopping agent waits for its handlers and its disk, and shorter than systemd waits for a start.
@@ -142,6 +143,9 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
 
     /// <summary>Makes the lock a shared one, which still keeps other agents out, but tells them to wait.</summary>
     public void AnnounceStop() => _ = Libc.LockShared(_lock);
+
+    /// <summary>Overwrites the start of the lock file. Only the first write needs disk space.</summary>
+    public void WriteLockFile(ReadOnlySpan<byte> content) => _ = Libc.WriteAt(_lock, 0, content);
 
     public string PathOf(string file) => Path.Join(_path, file);
 
