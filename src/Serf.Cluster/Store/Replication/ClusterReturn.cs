@@ -221,8 +221,8 @@ internal sealed class ClusterReturn(
     {
         HideEarlierEvents();
 
-        // Work that goes along needs the records of what has been done already.
-        if (node.Observer.EarlierWork is null)
+        // Work that goes along needs the records of what has been done already. So does a job's repeat.
+        if (node.Observer.EarlierWork is null && !node.Options.TakesWorkAlong)
         {
             node.Observer.OnClusterChanged(_startTime, now);
         }
