@@ -637,7 +637,7 @@ internal sealed class StoredEventQueue : HandlerSource
     }
 
     // The third crash of a client is final: the event may be its cause.
-    private int RetryCountMinAfter(RunOutcome outcome) => outcome switch
+    private static int RetryCountMinAfter(RunOutcome outcome) => outcome switch
     {
         { IsDisconnected: true } => 2,
         { IsInterrupted: true } => 1,
