@@ -29,6 +29,9 @@ internal sealed class EventReplay(
     // The exchange with which the node has joined, if its store has waited for another one.
     private (ulong ClusterTime, bool? IgnoresOld)? _firstExchange;
 
+    // The node has arrived through a tentative digest. The next one has the lineages that begin with that arrival.
+    private bool _awaitsLineages;
+
     public bool HasStore => stored is not null;
 
     /// <summary>
@@ -153,14 +156,19 @@ internal sealed class EventReplay(
         stored?.Search.Record(digest, now);
     }
 
-    // A new store takes from the peer's store only what the snapshot shows as missed.
-    private void CheckReplayOfReturn(in SerfPushPullView view, StoreDigest? digest, ulong clusterTime)
+    // A new store begins where the snapshot's last stay has ended. A leave has reset the snapshot's own time.
+    private void BeginStoreAt(ulong missedFrom, in SerfPushPullView view, StoreDigest? digest, bool replays)
     {
-        if (stored is not null && !HasPast && eventState.MissedFrom is { } from && from >= digest?.WholeFrom)
+        if (!replays)
         {
-            stored.Replay.OnPeerEvents(EarliestOf(view, digest));
-            stored.Replay.OnReturned(from);
-            stored.Replay.OnReplay(clusterTime);
+            eventState.TimeMin = Math.Max(eventState.TimeMin, missedFrom);
+        }
+        else if (missedFrom >= digest?.WholeFrom)
+        {
+            // Even then, it takes from the peer's store only what it has missed.
+            stored!.Replay.OnPeerEvents(EarliestOf(view, digest));
+            stored.Replay.OnReturned(missedFrom);
+            stored.Replay.OnReplay(LamportClock.Believed(view.EventTime));
         }
     }
 
@@ -179,15 +187,9 @@ internal sealed class EventReplay(
         {
             Arrive(view, digest, ignoresOld, now);
         }
-        else if (isFirst && ignoresOld != false && stored is { Writer.HasPast: false })
+        else if (isFirst && stored is { Writer.HasPast: false } && eventState.MissedFrom is { } from)
         {
-            // A new store begins where the snapshot's last stay has ended. Its leave has reset the snapshot's time.
-            eventState.TimeMin = Math.Max(eventState.TimeMin, eventState.MissedFrom ?? 0);
-        }
-
-        if (isFirst && ignoresOld == false)
-        {
-            CheckReplayOfReturn(view, digest, clusterTime);
+            BeginStoreAt(from, view, digest, replays: ignoresOld == false);
         }
 
         if (isFirst && stored is not null)
@@ -410,7 +412,8 @@ internal sealed class EventReplay(
             }
         }
 
-        bool isArrival = isFirst && !HasPast && !stored.Unsent.ArePast;
+        bool isArrival = isFirst ? !HasPast && !stored.Unsent.ArePast : _awaitsLineages;
+        _awaitsLineages = isArrival && digest.IsTentative && digest.Lineages.Count == 0;
         catchUp.HandleDigest(digest, times.Before, times.Cluster, isArrival, now);
         stored.Provisional.Check(now);
         if (!isFirst && digest.BroughtTime > times.Before)

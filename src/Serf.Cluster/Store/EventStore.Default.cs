@@ -35,6 +35,9 @@ internal sealed partial class EventStore
     /// <summary>Writes what a default store has only in memory, and so finds out whether its disk works.</summary>
     public void SavePostponed() => Fallback?.Save();
 
+    /// <summary>No handler of this agent starts for a later event, so the next agent may fetch those again.</summary>
+    public void EndProgress() => Fallback?.HasEnded = HasPast;
+
     /// <summary>The last agent has delivered events that its disk did not take. They must not run again.</summary>
     internal void SkipUnsaved(UnsavedProgress unsaved)
     {

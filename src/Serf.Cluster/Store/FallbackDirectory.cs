@@ -36,6 +36,9 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
     /// <summary>Replacing a file is put off, so that the start of the agent waits for no sync.</summary>
     public bool IsOpening { get; set; }
 
+    /// <summary>No handler starts for later events, so they are no progress.</summary>
+    public bool HasEnded { get; set; }
+
     public string PathOf(string file) => disk.PathOf(file);
 
     public IReadOnlyList<StoreFile> List() =>
@@ -170,7 +173,15 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
     /// <summary>Call this before the events so far are delivered.</summary>
     public void Record(UnsavedProgress progress)
     {
-        _progress = progress;
+        if (!HasEnded)
+        {
+            _progress = progress;
+            Mark(progress);
+        }
+    }
+
+    private void Mark(UnsavedProgress progress)
+    {
         if (Error is null || _marked == progress)
         {
             return;
@@ -228,7 +239,7 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
 
         Error = error;
         _ = disk.Append(MarkerFile, []);
-        Record(_marked ?? _progress);
+        Mark(_marked ?? _progress);
 
         // A disk that is nearly full fails and recovers all the time.
         if (!_isReported)

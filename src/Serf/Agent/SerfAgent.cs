@@ -302,6 +302,9 @@ internal sealed class SerfAgent
     public void FinishJobs(TimeSpan limit, Instant end) => _loop.Post(now =>
         _host.Leave.FinishWork(limit, end, _ => _notices.Post(new AgentNotice(AgentNoticeKind.JobsFinished)), now));
 
+    /// <inheritdoc cref="HandlerRunner.LeaveStored" path="/summary"/>
+    public void LeaveStored() => Handlers.LeaveStored(() => _store?.Run(_store.Events.EndProgress));
+
     /// <summary>Looks at the commands that delay the end of the agent. A notice names them.</summary>
     public void ReviewCommands()
     {

@@ -95,6 +95,8 @@ public sealed class DefaultStoreDiskTests
         store = StoreLoader.Open(disk, options, new ListLog(_log));
         Assert.Equal((4UL, 3UL, false), (store.Since, store.UnsavedEnd, store.IsStale));
         Assert.Null(store.Append([Event(4)], Now));
+        store.EndProgress();
+        Assert.Null(store.Append([Event(5)], Now));
         disk.Capacity = long.MaxValue;
 
         Assert.Equal(5UL, StoreLoader.Open(disk, options, new ListLog(_log)).Since);

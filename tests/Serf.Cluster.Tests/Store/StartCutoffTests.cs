@@ -56,6 +56,29 @@ public sealed class StartCutoffTests
         Assert.Empty(NamesOn(added));
     }
 
+    [Fact]
+    public void A_new_seed_gets_every_event_since_a_restarted_member_has_joined_it()
+    {
+        SerfHost first = Start("first");
+        SerfHost second = Start("second");
+        Join(second, first);
+        Send(first, "old");
+        _world.Kill(second);
+        SerfHost seed = Start("seed");
+        Send(seed, "own");
+        Send(first, "one");
+        Send(first, "two");
+        _world.Kill(first);
+
+        second = Start("second");
+        Send(second, "early");
+        Join(second, seed);
+        Join(Start("first"), second);
+        _world.Run(90);
+
+        Assert.Equal(["one", "two"], NamesOn(seed).Where(static name => name is "old" or "one" or "two"));
+    }
+
     private static IEnumerable<string> NamesOn(SerfHost host) =>
         host.Delivered.OfType<UserEvent>().Select(static one => one.Name.ToString());
 

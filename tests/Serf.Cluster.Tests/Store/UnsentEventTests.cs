@@ -65,7 +65,9 @@ public sealed class UnsentEventTests
     {
         _world = new ClusterWorld((ulong)(count + past));
         SerfHost[] others = StartOthers(hasStores, past);
-        SerfHost node = Start();
+
+        // Without join addresses, the events before a restart would be a trial.
+        SerfHost node = Start(expectsPeers: kill == Kill.BeforeTheContact);
         Send(node, "early", count);
         _world.Run(7);
         if (kill == Kill.BeforeTheContact)
@@ -308,7 +310,7 @@ public sealed class UnsentEventTests
     {
         _world.Kill(node);
         _world.Run(pause);
-        return Start();
+        return Start(expectsPeers: node.Serf.Options.ExpectsPeers);
     }
 
     private static void Meet(SerfHost node, SerfHost[] others, bool dials)

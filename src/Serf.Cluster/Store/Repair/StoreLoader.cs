@@ -26,6 +26,28 @@ internal static class StoreLoader
 
         StoreHeader head = ReadHead(directory, options, log);
         head.IsStale |= lacksEvents && unsaved is null;
+        EventStore store = new(directory, options, head, OpenSegments(directory, head, log), log);
+        if (lacksEvents || unsaved is not null)
+        {
+            TakeMarkers(directory, store, head, unsaved ?? default);
+        }
+
+        store.Isolate();
+        if (directory is FallbackDirectory fallback)
+        {
+            // The writer syncs within a second.
+            fallback.IsOpening = false;
+            return store;
+        }
+
+        // An agent that was killed may have left an event of its own that is not synced. Peers can fetch it
+        // from now on. If the sync fails, the writer repeats and reports it.
+        _ = store.Sync();
+        return store;
+    }
+
+    private static List<StoreSegment> OpenSegments(IStoreDirectory directory, StoreHeader head, ILog log)
+    {
         StoreRepair.Resume(directory);
         List<StoreSegment> segments = [];
 
@@ -67,24 +89,7 @@ internal static class StoreLoader
             segments.Add(new StoreSegment(end, isPacked: false));
         }
 
-        EventStore store = new(directory, options, head, segments, log);
-        if (lacksEvents || unsaved is not null)
-        {
-            TakeMarkers(directory, store, head, unsaved ?? default);
-        }
-
-        store.Isolate();
-        if (directory is FallbackDirectory fallback)
-        {
-            // The writer syncs within a second.
-            fallback.IsOpening = false;
-            return store;
-        }
-
-        // An agent that was killed may have left an event of its own that is not synced. Peers can fetch it
-        // from now on. If the sync fails, the writer repeats and reports it.
-        _ = store.Sync();
-        return store;
+        return segments;
     }
 
     // The markers go only when the head has what they say.

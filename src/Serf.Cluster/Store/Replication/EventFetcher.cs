@@ -35,6 +35,9 @@ internal sealed class EventFetcher(
     // Known events that 128 kbit/s carry in a second.
     private const double KnownRate = 2000;
 
+    // Members that hear of events from before this node's start. Each that lacks them tells as many.
+    private const int ToldCountMax = 3;
+
     // A handshake, the request, and one to spare.
     private const int TimeoutCount = 3;
 
@@ -235,11 +238,24 @@ internal sealed class EventFetcher(
         {
             _flowsUntil = now + PatienceWith(member);
         }
-        else if (!eventState.IsCatchingUp)
+        else
+        {
+            Spread(update);
+        }
+    }
+
+    private void Spread(List<UserEvent> events)
+    {
+        // Other members may have been down too. They must fetch these, because a new node would run them as live ones.
+        if (events.RemoveAll(one => one.AcceptedAt <= _startedAt) > 0)
+        {
+            writer.Follow((_, at) => peers.CompareWithSome(ToldCountMax, isWhole: false, at, static (_, _) => { }));
+        }
+
+        if (!eventState.IsCatchingUp)
         {
             // This node was not behind, but still lacked these events. Other members may lack them too.
-            // Those from before its start were not lost by chance, and a new node would take them for live ones.
-            update.FindAll(one => one.AcceptedAt >= _startedAt).ForEach(broadcasts.AddEvent);
+            events.ForEach(broadcasts.AddEvent);
         }
     }
 }

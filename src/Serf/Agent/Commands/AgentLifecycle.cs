@@ -216,7 +216,7 @@ internal sealed class AgentLifecycle(
             if (notice.Kind is AgentNoticeKind.Interrupt or AgentNoticeKind.Terminate)
             {
                 agent.ReloadRequests.Close();
-                agent.Handlers.LeaveStored();
+                agent.LeaveStored();
                 FinishJobs(agent);
             }
 

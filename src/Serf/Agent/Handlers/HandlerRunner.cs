@@ -172,7 +172,12 @@ internal sealed class HandlerRunner : IAgentHandlers, IDisposable
     /// The agent is about to exit. Handlers receive no more events from the store, and runs killed by the
     /// same signal are treated as stopped with the agent. Any thread.
     /// </summary>
-    public void LeaveStored() => _inbox.Post(() => Loop.Scheduler.LeavesStored = true);
+    /// <param name="onLeft">Runs on the thread of the handlers then.</param>
+    public void LeaveStored(Action? onLeft = null) => _inbox.Post(() =>
+    {
+        Loop.Scheduler.LeavesStored = true;
+        onLeft?.Invoke();
+    });
 
     /// <inheritdoc/>
     public void BeginLeave(Action<JobLease> onJob, Action<EventId> onCommand)
