@@ -139,8 +139,9 @@ internal sealed class ClusterReturn(
         }
         else if (!writer.HasPast && (JoinHash == 0 || IsRedirected))
         {
-            // Events from a time alone are meant for a cluster only if the node was looking for it then.
-            HideEarlierEvents();
+            // Events from a time alone are meant for a cluster only if the node was looking for it then. HashiCorp
+            // Serf forgets them too, and prints nothing.
+            HideEarlierEvents(LogLevel.Debug);
         }
         else if (writer.HasPast)
         {
@@ -201,7 +202,7 @@ internal sealed class ClusterReturn(
 
     private void RecordJoining(ulong hash) => writer.Run(opened => opened.SetJoining(hash));
 
-    private void HideEarlierEvents()
+    private void HideEarlierEvents(LogLevel level)
     {
         eventState.LastStay = null;
         eventState.HasPast = false;
@@ -212,14 +213,14 @@ internal sealed class ClusterReturn(
         if (_startPosition > 0)
         {
             node.Log.Write(
-                LogLevel.Info,
+                level,
                 "serf: The events from before this start were not meant for this cluster, and are not passed on");
         }
     }
 
     private void Leave(Instant now)
     {
-        HideEarlierEvents();
+        HideEarlierEvents(LogLevel.Info);
 
         // Work that goes along needs the records of what has been done already. So does a job's repeat.
         if (node.Observer.EarlierWork is null && !node.Options.TakesWorkAlong)
