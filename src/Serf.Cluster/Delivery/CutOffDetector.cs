@@ -73,8 +73,7 @@ internal sealed class CutOffDetector(NodeContext node, IMemberView members)
         return isSilent ? now : _silentUntil;
     }
 
-    /// <summary>The time after which the members declare a silent node failed.</summary>
-    public TimeSpan SilenceLimit()
+    private TimeSpan SilenceLimit()
     {
         SwimOptions options = node.Swim.Options;
         return options.ProbeInterval

@@ -49,9 +49,6 @@ internal sealed class EventDispatcher : NodePart
     /// <summary>Null if no extension has events of its own.</summary>
     public IDeliveryRules? Rules { get; set; }
 
-    /// <summary>Set before the start.</summary>
-    public MissedDepartures? Departures { get; set; }
-
     /// <summary>Some member events are held back, so the application does not know them yet.</summary>
     public bool HoldsMemberEvents => _members is not null && _members.Deadline != Instant.Never;
 
@@ -78,7 +75,6 @@ internal sealed class EventDispatcher : NodePart
 
     private void Deliver(MemberEvent memberEvent, Instant now)
     {
-        Departures?.OnMemberEvent(memberEvent.Members[0]);
         if (_members is null)
         {
             Node.Effects.Deliver(memberEvent);
@@ -105,8 +101,7 @@ internal sealed class EventDispatcher : NodePart
         }
         else
         {
-            // A sender's events keep their order. Its jobs have none, so they need not end its coalescing.
-            if (userEvent.Delivery == DeliveryKind.Handlers && (userEvent.IsAwaited || !userEvent.Marks.IsForOneNode))
+            if (userEvent is { IsAwaited: true, Delivery: DeliveryKind.Handlers })
             {
                 _members?.ReleaseJoins();
                 _users?.ReleaseEarlierOfSender(userEvent);

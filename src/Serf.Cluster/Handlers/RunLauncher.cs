@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
 namespace Serf.Cluster.Handlers;
@@ -22,7 +21,7 @@ internal abstract partial class RunLauncher<TScript>(
     private readonly List<(TScript Script, HandlerInvocation Invocation)> _installed = [];
 
     /// <summary>The maximum number of processes that run at the same time, not counting workers.</summary>
-    protected virtual int ProcessCountMax => Limits.HandlerCountMax;
+    public int ProcessCountMax { get; set; }
 
     public bool HasFreeProcess => ProcessCount < ProcessCountMax;
 

@@ -115,8 +115,7 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
         return parts.IsDamaged || parts.Rest.Length < end ? null : Tags.From(tags);
     }
 
-    /// <returns>None if the address is missing or damaged.</returns>
-    public static NodeAddress ReadAddress(ref VarintReader parts)
+    private static NodeAddress ReadAddress(ref VarintReader parts)
     {
         ReadOnlySpan<byte> ip = parts.Text();
         ushort port = (ushort)parts.Number(ushort.MaxValue);

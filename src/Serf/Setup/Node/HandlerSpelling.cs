@@ -55,9 +55,9 @@ internal static class HandlerSpelling
                 return $"would wait for the name {GoText.Quote(name)}. Write NAME=COMMAND without spaces around NAME";
             }
 
-            if (EventFilter.ParseList(ByteText.ToBytes(word))[0].Mistake is { } mistake)
+            if (name.EndsWith('*'))
             {
-                return "is refused, because " + mistake;
+                return $"would wait for the name {GoText.Quote(name)}, which is no pattern. List each name";
             }
         }
 

@@ -41,10 +41,7 @@ public sealed class HandlerEnvironmentTests
 
         Assert.True(environment.TryBuild(HandlerFixture.Invocation(new UserEvent(1, name, null, coalesce: false))));
         Assert.Equal(
-            [
-                "SERF_EVENT=user", "SERF_SELF_NAME=n1", "SERF_SELF_ROLE=", "SERF_USER_EVENT=q", "SERF_USER_LTIME=1",
-                "SERF_PAYLOAD_SIZE=0", "TRACEPARENT=" + Trace,
-            ],
+            ["SERF_EVENT=user", "SERF_SELF_NAME=n1", "SERF_SELF_ROLE=", "SERF_USER_EVENT=q", "SERF_USER_LTIME=1", "TRACEPARENT=" + Trace],
             Entries(environment));
 
         Assert.True(environment.TryBuild(HandlerFixture.User("q")));
@@ -55,14 +52,13 @@ public sealed class HandlerEnvironmentTests
     public void Variables_of_other_kinds_of_events_do_not_show_through()
     {
         HandlerEnvironment environment = Inherit(
-            "SERF_USER_EVENT=a", "SERF_USER_LTIME=b", "SERF_QUERY_NAME=c", "SERF_QUERY_LTIME=d", "SERF_EVENT_ID=e",
-            "SERF_PAYLOAD_SIZE=f");
+            "SERF_USER_EVENT=a", "SERF_USER_LTIME=b", "SERF_QUERY_NAME=c", "SERF_QUERY_LTIME=d", "SERF_EVENT_ID=e");
 
         Assert.True(environment.TryBuild(HandlerFixture.User("deploy")));
         Assert.Equal(
             [
                 "SERF_EVENT=user", "SERF_SELF_NAME=n1", "SERF_SELF_ROLE=", "SERF_USER_EVENT=deploy",
-                "SERF_USER_LTIME=1", "SERF_PAYLOAD_SIZE=0",
+                "SERF_USER_LTIME=1",
             ],
             Entries(environment));
 
@@ -70,7 +66,7 @@ public sealed class HandlerEnvironmentTests
         Assert.Equal(
             [
                 "SERF_EVENT=query", "SERF_SELF_NAME=n1", "SERF_SELF_ROLE=", "SERF_QUERY_NAME=load",
-                "SERF_QUERY_LTIME=7", "SERF_SENDER=peer", "SERF_PAYLOAD_SIZE=0",
+                "SERF_QUERY_LTIME=7", "SERF_SENDER=peer",
             ],
             Entries(environment));
 
