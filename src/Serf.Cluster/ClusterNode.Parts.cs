@@ -1,5 +1,4 @@
 using System;
-using System.Linq;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 
@@ -15,15 +14,6 @@ internal abstract partial class ClusterNode : IPartObserver
     ulong IPartObserver.StateSum =>
         Array.Find(_extensions, static extension => extension.StateSum != 0)?.StateSum ?? 0;
 
-    string? IPartObserver.EarlierWork
-    {
-        get
-        {
-            string[] work = [.. _extensions.Select(static extension => extension.EarlierWork).OfType<string>()];
-            return work.Length == 0 ? null : string.Join(" and ", work);
-        }
-    }
-
     void IPartObserver.OnMemberJoined(ByteString name) => _queries.Collector.MemberJoined(name);
 
     void IPartObserver.OnMemberGone(ByteString name, Instant now) => _queries.Collector.MemberGone(name, now);
@@ -36,6 +26,8 @@ internal abstract partial class ClusterNode : IPartObserver
         {
             extension.OnMemberEvent(kind, member, now);
         }
+
+        _events.Stored?.Return.OnMembersChanged(now);
     }
 
     void IPartObserver.OnLeaveIntent(ReadOnlySpan<byte> name, bool isMember, Instant now)

@@ -6,13 +6,11 @@ using Serf.Primitives.Diagnostics;
 
 namespace Serf.Cluster.Store;
 
-// Writing the history. A file without events cannot be finished, so it drops notes when it is full or they are too old.
+// Writing the history. A file without events cannot be finished, so it drops its oldest notes when it is full.
 internal sealed partial class EventStore
 {
     // A file reaches this size only if it cannot be trimmed. It must stay small enough to be read at a start.
     private const long UntrimmedSizeMax = Limits.StoreFileSizeMax / 4 * 3;
-
-    private delegate bool NoteTest(in StoreRecord record);
 
     /// <summary>Adds what <see cref="AuxiliaryRecords"/> has written.</summary>
     /// <returns>Null, or the reason why it was not written.</returns>
@@ -37,7 +35,10 @@ internal sealed partial class EventStore
         // Once per chunk, so that a disk without room for a second file is not tried again for each note.
         if (_segments[^1].Chunks.Length != chunkCount)
         {
-            WarnOfUntrimmed(TrimNotes());
+            if (TrimNotes() is { } error)
+            {
+                _log.Write(LogLevel.Warn, $"serf: Event store: cannot drop old entries of the history: {error}");
+            }
         }
 
         return null;
@@ -47,77 +48,34 @@ internal sealed partial class EventStore
     {
         while (_segments[^1] is { Count: 0 } last && last.Notes.Excess(_options.FileSize) != default)
         {
-            NoteSizes excess = last.Notes.Excess(_options.FileSize);
-            if (DropNotes(TakeFromExcess) is { } error)
+            // Only after a sync is it certain that the file has all its records.
+            using ByteBuffer content = new();
+            if ((Sync() ?? _directory.Read(last.File, 0, (int)last.Size, content)) is { } unread)
             {
-                return error;
+                return unread;
             }
 
-            bool TakeFromExcess(in StoreRecord record)
+            using ByteBuffer kept = new();
+            CopyWithout(last.Notes.Excess(_options.FileSize), content.Written, kept);
+            if (_directory.Replace(last.File, kept.Written) is { } unwritten)
             {
-                NoteSizes before = excess;
-                excess = excess.Add(record.Kind, -record.Whole.Length);
-                return excess != before;
+                return unwritten;
             }
+
+            StoreSegment trimmed = new(last.First, isPacked: false);
+            _segments[^1] = trimmed;
+            SubtractSums(last);
+            AddRecords(trimmed, kept.Written);
+            Forget();
+
+            // The chunks have new boundaries, so a record may be one chunk further from the end than before.
+            trimmed.FirstChunkNumber = last.FirstChunkNumber + last.Chunks.Length - trimmed.Chunks.Length + 1;
         }
 
         return null;
     }
 
-    /// <param name="time">Milliseconds since 1970.</param>
-    private void DropNotesBefore(long time)
-    {
-        StoreSegment last = _segments[^1];
-        bool hasOld = false;
-        foreach (ref readonly StoreSegment.Chunk chunk in last.Chunks)
-        {
-            hasOld |= chunk.Summary?.EarliestAt < time;
-        }
-
-        if (last.Count == 0 && hasOld)
-        {
-            WarnOfUntrimmed(DropNotes((in StoreRecord record) => AuxiliaryRecords.ReadEntry(record)?.At < time));
-        }
-    }
-
-    private void WarnOfUntrimmed(string? error)
-    {
-        if (error is not null)
-        {
-            _log.Write(LogLevel.Warn, $"serf: Event store: cannot drop old entries of the history: {error}");
-        }
-    }
-
-    // Replaces the last file, which has no events.
-    private string? DropNotes(NoteTest drops)
-    {
-        // Only after a sync is it certain that the file has all its records.
-        StoreSegment last = _segments[^1];
-        using ByteBuffer content = new();
-        if ((Sync() ?? _directory.Read(last.File, 0, (int)last.Size, content)) is { } unread)
-        {
-            return unread;
-        }
-
-        using ByteBuffer kept = new();
-        CopyWithout(drops, content.Written, kept);
-        if (_directory.Replace(last.File, kept.Written) is { } unwritten)
-        {
-            return unwritten;
-        }
-
-        StoreSegment trimmed = new(last.First, isPacked: false);
-        _segments[^1] = trimmed;
-        SubtractSums(last);
-        AddRecords(trimmed, kept.Written);
-        Forget();
-
-        // The chunks have new boundaries, so a record may be one chunk further from the end than before.
-        trimmed.FirstChunkNumber = last.FirstChunkNumber + last.Chunks.Length - trimmed.Chunks.Length + 1;
-        return null;
-    }
-
-    private static void CopyWithout(NoteTest drops, ReadOnlySpan<byte> records, ByteBuffer output)
+    private static void CopyWithout(NoteSizes excess, ReadOnlySpan<byte> records, ByteBuffer output)
     {
         bool isDropped = false;
         while (StoreSalvage.TryFind(ref records, out StoreRecord record))
@@ -125,7 +83,9 @@ internal sealed partial class EventStore
             // These two kinds belong to the record before them.
             if (record.Kind is not (StoreRecord.SenderKind or StoreRecord.CopyKind))
             {
-                isDropped = drops(record);
+                NoteSizes rest = excess.Add(record.Kind, -record.Whole.Length);
+                isDropped = rest != excess;
+                excess = rest;
             }
 
             if (!isDropped)

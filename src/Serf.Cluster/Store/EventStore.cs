@@ -35,7 +35,6 @@ internal sealed partial class EventStore
     private readonly ulong[] _lastKeys = new ulong[Limits.PeerEventTimeCount];
 
     private readonly AgeRetention _ages;
-    private readonly AgeCutoff _cutoff;
     private readonly StoreIndex _index;
     private readonly StoreRepair _repair;
     private bool _isSynced;
@@ -67,7 +66,6 @@ internal sealed partial class EventStore
 
         Sums.DropBefore(BlockChecksums.BlockOf(head.Floor));
         _ages = new AgeRetention(options.AgeMax, End);
-        _cutoff = new AgeCutoff(options.AgeMax, _ages.Timeout);
 
         // An agent that was killed may have left events that are not synced yet.
         _isSynced = segments[^1].Size == 0;
@@ -139,7 +137,7 @@ internal sealed partial class EventStore
     /// </summary>
     /// <param name="now">Milliseconds since 1970.</param>
     /// <param name="areNew">The events are from <see cref="SelectNew"/>.</param>
-    /// <remarks>If one of them is of this node, the events are synced too.</remarks>
+    /// <remarks>If an event <see cref="NeedsSync"/>, the events are synced too.</remarks>
     /// <returns>Null, or the reason why they were not written. None of them has a position then.</returns>
     public string? Append(ReadOnlySpan<UserEvent> events, long now, bool areNew = false)
     {
@@ -148,7 +146,7 @@ internal sealed partial class EventStore
         bool syncs = false;
         foreach (UserEvent userEvent in events)
         {
-            syncs |= userEvent.IsOwn;
+            syncs |= NeedsSync(userEvent);
             if (!areNew && !IsInRange(userEvent))
             {
                 continue;
@@ -160,12 +158,6 @@ internal sealed partial class EventStore
             }
         }
 
-        ulong first = End;
-        if (position > first && _ages.IsSpanOver(_segments[^1], now))
-        {
-            FinishSegment();
-        }
-
         string? error = WriteOutput(syncs);
         if (error is not null)
         {
@@ -173,11 +165,6 @@ internal sealed partial class EventStore
             {
                 userEvent.Position = NoPosition;
             }
-        }
-        else if (_segments[^1].First == first)
-        {
-            // The stamps of fetched events are older, so each batch of a catch-up would begin a file.
-            _segments[^1].OldestAt = now;
         }
 
         RememberKeys(events);
@@ -291,7 +278,7 @@ internal sealed partial class EventStore
         using ByteBuffer records = new();
         int start = output.Length;
         int count = 0;
-        from = Math.Max(from, Math.Max(Floor, ExpiredBefore));
+        from = Math.Max(from, Floor);
         int index = Sums.IndexFrom(BlockChecksums.BlockOf(from));
         while (index < Sums.Count)
         {
@@ -527,7 +514,16 @@ internal sealed partial class EventStore
 
         if (IsFinished(_segments[^1]))
         {
-            FinishSegment();
+            if (Sync() is { } reason)
+            {
+                // Accept events anyway. Only a power failure could lose the events of this file.
+                _log.Write(LogLevel.Err, $"serf: Event store: {reason}");
+            }
+
+            _head.FinishedEnd = TimeMax + 1;
+            _ = WriteHead();
+            BeginSegment();
+            _hasFinished = true;
         }
 
         StoreSegment last = _segments[^1];
@@ -549,7 +545,6 @@ internal sealed partial class EventStore
         AddRecords(last, _output.Written[end..]);
         _known.EndBatch();
         _index.Write(last.First);
-        Fallback?.Record(new UnsavedProgress(TimeMax, End));
         return null;
     }
 

@@ -50,7 +50,12 @@ internal sealed class JobDeposits(
             _lastSent = new UserEvent(0, ByteString.Copy(wireName), null, coalesce: false);
         }
 
-        return Node.Queues.IsJob(_lastSent);
+        if (Node.Queues.IsJob(_lastSent))
+        {
+            return true;
+        }
+
+        return JobClassifier.CanBeJob(_lastSent) && Node.Options.UnservedQueues.Contains(_lastSent.Name);
     }
 
     /// <returns>Why the job is not sent, because no member would confirm it; null if it may be.</returns>

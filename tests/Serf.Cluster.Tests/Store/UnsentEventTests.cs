@@ -65,9 +65,7 @@ public sealed class UnsentEventTests
     {
         _world = new ClusterWorld((ulong)(count + past));
         SerfHost[] others = StartOthers(hasStores, past);
-
-        // Without join addresses, the events before a restart would be a trial.
-        SerfHost node = Start(expectsPeers: kill == Kill.BeforeTheContact);
+        SerfHost node = Start();
         Send(node, "early", count);
         _world.Run(7);
         if (kill == Kill.BeforeTheContact)
@@ -236,12 +234,12 @@ public sealed class UnsentEventTests
     public void Events_from_before_a_change_of_the_name_count_too()
     {
         SerfHost[] others = StartOthers(hasStores: true, past: 100);
-        SerfHost node = Start("localhost", expectsPeers: true);
+        SerfHost node = Start("localhost");
         Send(node, "early", 300);
-        _world.Run(6);
+        _world.Run(1);
         _world.Kill(node);
         _world.Run(1);
-        node = Start(expectsPeers: true);
+        node = Start();
         Send(node, "early", 300, first: 300);
         Meet(node, others, dials: true);
         _world.Run(60);
@@ -300,9 +298,9 @@ public sealed class UnsentEventTests
         return [.. _world.Hosts];
     }
 
-    private SerfHost Start(string name = "x", bool expectsPeers = false)
+    private SerfHost Start(string name = "x")
     {
-        _starts.Add(_world.Add(name, _options with { ExpectsPeers = expectsPeers }, SwimOptions.Lan, _address, store: _folder));
+        _starts.Add(_world.Add(name, _options, SwimOptions.Lan, _address, store: _folder));
         return _starts[^1];
     }
 
@@ -310,7 +308,7 @@ public sealed class UnsentEventTests
     {
         _world.Kill(node);
         _world.Run(pause);
-        return Start(expectsPeers: node.Serf.Options.ExpectsPeers);
+        return Start();
     }
 
     private static void Meet(SerfHost node, SerfHost[] others, bool dials)

@@ -29,11 +29,7 @@ internal sealed class OverloadWorld
     public OverloadWorld(ulong seed, SortedDictionary<string, int> sights, bool logs = false)
     {
         _seed = seed;
-        _cluster = new SimCluster(SimCluster.NewWorld(seed, MachineCount, logs: logs))
-        {
-            Sights = sights,
-            DefaultStores = new(seed),
-        };
+        _cluster = new SimCluster(SimCluster.NewWorld(seed, MachineCount, logs: logs)) { Sights = sights };
         World.Log += (_, _, text) =>
             _troubledAt = text.StartsWith("memberlist: Suspect ", StringComparison.Ordinal) ? World.Now : _troubledAt;
     }

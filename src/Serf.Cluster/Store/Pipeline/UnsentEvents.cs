@@ -90,18 +90,8 @@ internal sealed class UnsentEvents(
         _mayHaveSent = false;
     }
 
-    /// <summary>As <see cref="SkipEarlierAgents"/>, for events that other stores are to fetch.</summary>
-    public void LeaveEarlierToStores(ulong position)
-    {
-        // Some nodes may have them under new times already, and then all must get those.
-        if (_place.Shift == 0)
-        {
-            SkipEarlierAgents(position);
-        }
-    }
-
-    /// <returns>0 in place of an event that the store does not pass on. Peers would wait for it.</returns>
-    public ulong AsPrevious(ulong time) => time < writer.Floor ? 0 : time;
+    /// <returns>0 in place of an event that a default store does not pass on. Peers would wait for it.</returns>
+    public ulong AsPrevious(ulong time) => Node.HasDefaultStore && time < writer.Floor ? 0 : time;
 
     /// <inheritdoc cref="UnsentRange.StoredId"/>
     public EventId StoredId(EventId sent) => _place.StoredId(sent);
@@ -184,7 +174,7 @@ internal sealed class UnsentEvents(
         UnsentRange place = _place;
         ulong position = _position;
         ulong previous = LastTime;
-        ulong floor = writer.Floor;
+        ulong floor = Node.HasDefaultStore ? writer.Floor : 0;
         List<(UserEvent Stored, UserEvent Sent)> events = [];
         writer.Run((store, _) =>
         {

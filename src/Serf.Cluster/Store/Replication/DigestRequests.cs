@@ -22,11 +22,6 @@ internal sealed class DigestRequests(NodeContext node, UserEventState eventState
 
     public void Begin()
     {
-        if (_isRunning)
-        {
-            return;
-        }
-
         ArePending = true;
         _isRunning = true;
         node.Later(at => Send(CountMax, at));

@@ -159,9 +159,7 @@ internal sealed partial class RpcSession
             }
         });
         isLate = true;
-
-        // A client of the original expects its replies in order, although a plain event waits for the store.
-        holdsCommands = _isReplyDue && request is { IsChecked: false, IsChained: false };
+        holdsCommands = _isReplyDue && _agent.KeepsReplyOrder && request is { IsChecked: false, IsChained: false };
         _isReplyDue = false;
         if (holdsCommands)
         {

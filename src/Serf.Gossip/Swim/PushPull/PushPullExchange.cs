@@ -43,13 +43,7 @@ internal sealed class PushPullExchange(
             return StateMerge.Undecodable;
         }
 
-        // A list of join addresses may include this node's own. The layer above must not take that for a peer.
-        if (streams.TryRecordReflection(stream.Peer))
-        {
-            SendState(stream, header.Join, isForItself: true);
-            return null;
-        }
-
+        streams.RecordReflection(stream.Peer);
         _served = stream;
         _servedUserSize = (int)header.UserStateSize;
         SendState(stream, header.Join);
@@ -114,15 +108,10 @@ internal sealed class PushPullExchange(
     }
 
     /// <summary>Sends a record of every member, and the state of the layer above.</summary>
-    /// <param name="isForItself">The state of the layer above is left out.</param>
-    private void SendState(SwimStream stream, bool isJoin, bool isForItself = false)
+    private void SendState(SwimStream stream, bool isJoin)
     {
         _userState.Clear();
-        if (!isForItself)
-        {
-            node.Observer.WriteLocalState(isJoin, _userState);
-        }
-
+        node.Observer.WriteLocalState(isJoin, _userState);
         using ByteBuffer output = new();
         GossipStreamWriter writer = streams.BeginMessage(
             stream, output, (int)node.Members.RecordSize + _userState.Length);

@@ -183,20 +183,12 @@ internal sealed class StreamTable(SwimContext node) : SwimPart(node)
 
     /// <summary>Marks the exchange whose other end is <paramref name="peer"/>: this node has reached
     /// itself.</summary>
-    /// <returns>False if there is no such exchange.</returns>
-    public bool TryRecordReflection(in NodeAddress peer)
+    public void RecordReflection(in NodeAddress peer)
     {
-        bool isFound = false;
         foreach (SwimStream stream in _all.Values)
         {
-            if (!stream.Local.IsNone && stream.Local == peer)
-            {
-                stream.IsToItself = true;
-                isFound = true;
-            }
+            stream.IsToItself |= !stream.Local.IsNone && stream.Local == peer;
         }
-
-        return isFound;
     }
 
     /// <summary>Sends one whole message.</summary>

@@ -67,22 +67,19 @@ internal sealed class CheckpointDirectory(string directory, ulong end, ILog log)
         }
     }
 
-    /// <returns>The first position that a handler has not finished; the highest number if there is none.</returns>
-    public ulong FirstUnfinished()
+    /// <summary>Makes every handler a new one. Before any is opened.</summary>
+    public void RemoveAll()
     {
         List<string> names = [];
         _ = Libc.ListDirectory(directory, names);
-        ulong first = ulong.MaxValue;
-        foreach (string name in names.FindAll(static one => one.StartsWith(Prefix, StringComparison.Ordinal)))
+        foreach (string name in names)
         {
-            HandlerProgress progress = new();
-            if (progress.TryRead(ReadProgress(Path.Join(directory, name))))
+            if (name[..(name.IndexOf('-', StringComparison.Ordinal) + 1)] is Prefix or CopyPrefix or RemovedPrefix
+                or IdlePrefix)
             {
-                first = Math.Min(first, progress.First);
+                Libc.RemoveFile(Path.Join(directory, name));
             }
         }
-
-        return first;
     }
 
     public List<SavedApplication> FindApplications()

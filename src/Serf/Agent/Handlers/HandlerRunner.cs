@@ -67,8 +67,10 @@ internal sealed class HandlerRunner : IAgentHandlers, IDisposable
     /// <summary>
     /// Gives each handler a checkpoint in the event store. Before the first <see cref="Configure"/>.
     /// </summary>
-    public void UseStore(CheckpointDirectory checkpoints)
+    /// <param name="isDefault">See <see cref="HandlerTable.HasDefaultStore"/>.</param>
+    public void UseStore(CheckpointDirectory checkpoints, bool isDefault = false)
     {
+        Loop.Table.HasDefaultStore = isDefault;
         Loop.Table.Checkpoints = checkpoints;
         Loop.Scheduler.StoredEnd = checkpoints.End;
         _inbox.End = checkpoints.End;
@@ -142,17 +144,6 @@ internal sealed class HandlerRunner : IAgentHandlers, IDisposable
         Start();
     }
 
-    /// <summary>Drops old output files. Any thread.</summary>
-    /// <param name="time">Milliseconds since 1970.</param>
-    public void RemoveOutputsBefore(long time)
-    {
-        // An agent that has never run anything needs no handler thread.
-        if (Loop.Outputs.HasDirectory)
-        {
-            Do(_ => Loop.Outputs.RemoveBefore(time));
-        }
-    }
-
     /// <inheritdoc/>
     public void OnStoreSynced() => _inbox.Post(() => Loop.Scheduler.Checkpoints.OnStoreSynced());
 
@@ -172,12 +163,7 @@ internal sealed class HandlerRunner : IAgentHandlers, IDisposable
     /// The agent is about to exit. Handlers receive no more events from the store, and runs killed by the
     /// same signal are treated as stopped with the agent. Any thread.
     /// </summary>
-    /// <param name="onLeft">Runs on the thread of the handlers then.</param>
-    public void LeaveStored(Action? onLeft = null) => _inbox.Post(() =>
-    {
-        Loop.Scheduler.LeavesStored = true;
-        onLeft?.Invoke();
-    });
+    public void LeaveStored() => _inbox.Post(() => Loop.Scheduler.LeavesStored = true);
 
     /// <inheritdoc/>
     public void BeginLeave(Action<JobLease> onJob, Action<EventId> onCommand)

@@ -1,9 +1,9 @@
 using System;
 using System.Collections.Generic;
-using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Agent.Handlers;
+using Serf.Cluster;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Repair;
@@ -26,9 +26,11 @@ internal sealed class AgentStore : HostStore
     // Results that arrive within this time are batched into one write.
     private const int GatherMilliseconds = 2;
 
+    private const string MachineIdPath = "/etc/machine-id";
+    private const int MachineIdSize = 32;
+
     private readonly StoreDirectory _directory;
     private readonly WorkerThread<StoreWork> _thread;
-    private readonly UnusedStores _unused;
     private NodeLoop? _loop;
 
     // Records that wait for the disk. They are written as one batch.
@@ -42,22 +44,11 @@ internal sealed class AgentStore : HostStore
         ILog log = store.Options.IsDefault ? new DiskErrorFilter(agentLog, store) : agentLog;
         _directory = directory;
         _thread = new WorkerThread<StoreWork>("events", Handle);
-        _unused = new UnusedStores(
-            DefaultStore.ParentOf(Environment.GetEnvironmentVariable), store.Options.AgeMax, agentLog);
-        store.Aged += _ => SweepUnused();
         Checkpoints = new CheckpointDirectory(path, store.End, log);
-        if (store.UnsavedEnd > 0)
+        if (store.IsDisplaced)
         {
-            ulong finishedEnd = Math.Clamp(Checkpoints.FirstUnfinished(), store.End, store.UnsavedEnd);
-            store.UnrunCount = store.UnsavedEnd - finishedEnd;
-        }
-
-        if (store.UnrunCount > 0)
-        {
-            agentLog.Write(
-                LogLevel.Warn,
-                $"agent: Up to {store.UnrunCount} events are lost: they waited for a handler, and the disk had not "
-                + "taken them when the last agent ended");
+            log.Write(LogLevel.Info, "agent: The event store is from another machine or port, so handlers begin anew");
+            Checkpoints.RemoveAll();
         }
 
         Votes = new VoteStore(
@@ -81,19 +72,15 @@ internal sealed class AgentStore : HostStore
         {
             throw Settings.EventStore.Reject(Prefix + reason);
         }
-
-        if (path.Length == 0 && options.NeedOfStore is { } need
-            && StoreDirectory.ProbeDefault(options.Config.DefaultStore) is { } error)
-        {
-            throw RefusalOfDefault(error, need);
-        }
     }
 
+    /// <param name="port">The gossip port that is configured.</param>
     /// <param name="reportWait">Gets a line for the operator if the previous agent still has the store.</param>
     /// <param name="error">Why the default store cannot be used; otherwise null.</param>
-    /// <returns>Null if the agent runs without a store. The options then have no path for one either.</returns>
+    /// <returns>Null if the agent runs without a store.</returns>
     /// <exception cref="SerfException">The text for the line <c>Error creating Serf: </c>.</exception>
-    public static AgentStore? Open(AgentOptions options, ILog log, Action<string> reportWait, out string? error)
+    public static AgentStore? Open(
+        AgentOptions options, ushort port, ILog log, Action<string> reportWait, out string? error)
     {
         error = null;
         if (options.Config.ReplaysAtEachStart)
@@ -112,9 +99,8 @@ internal sealed class AgentStore : HostStore
         try
         {
             StoreDirectory.AwaitStoppingAgent(path, reportWait);
-            directory = isDefault ? OpenDefault(options.Config) : new StoreDirectory(path);
-            path = options.Config.StorePath;
-            EventStore store = StoreLoader.Open(directory, OptionsOf(options, isDefault), log);
+            directory = isDefault ? StoreDirectory.OpenDefault(path) : new StoreDirectory(path);
+            EventStore store = StoreLoader.Open(directory, OptionsOf(options, isDefault, port), log);
             directory.Restored = file =>
             {
                 log.Write(LogLevel.Err, $"serf: Event store: {file} was deleted and has been rewritten");
@@ -130,18 +116,7 @@ internal sealed class AgentStore : HostStore
         catch (SerfException exception)
         {
             directory?.Dispose();
-            if (!isDefault)
-            {
-                throw Settings.EventStore.Reject(Prefix + exception.Message);
-            }
-
-            if (options.NeedOfStore is { } need)
-            {
-                throw RefusalOfDefault(exception.Message, need);
-            }
-
-            error = exception.Message;
-            options.Config.DefaultStore = "";
+            error = isDefault ? exception.Message : throw Settings.EventStore.Reject(Prefix + exception.Message);
             log.Write(
                 LogLevel.Warn,
                 $"agent: Running without an event store: {error}. Set event_store to a directory, or to off");
@@ -153,11 +128,6 @@ internal sealed class AgentStore : HostStore
     {
         _loop = loop;
         _thread.Start();
-        Run((_, _) =>
-        {
-            SweepUnused();
-            return null;
-        });
     }
 
     public override void Run(StoreWork work) => _thread.Add(work);
@@ -193,49 +163,26 @@ internal sealed class AgentStore : HostStore
         }
     }
 
-    private static SerfException RefusalOfDefault(string error, string need) => new(Prefix + error)
-    {
-        Hint = $"Set event_store to a directory that only this agent writes, because {need}",
-    };
-
-    private static StoreOptions OptionsOf(AgentOptions options, bool isDefault) => new()
+    private static StoreOptions OptionsOf(AgentOptions options, bool isDefault, ushort port) => new()
     {
         Node = ByteString.FromText(options.Get(Settings.NodeName)),
         IsDefault = isDefault,
+        Machine = isDefault ? FingerprintOfMachine() ^ port : 0,
         SizeMax = options.Get(Settings.EventStoreSize),
         AgeMax = options.Get(Settings.EventStoreAge),
         OnPieceLoaded = new GarbageLimit().Enforce,
     };
 
-    private static StoreDirectory OpenDefault(AgentConfig config)
+    private static ulong FingerprintOfMachine()
     {
-        StoreOwner owner = StoreOwner.Of(config);
-        string path = config.DefaultStore;
         try
         {
-            StoreDirectory directory = StoreDirectory.OpenDefault(path);
-            owner.Claim(directory);
-            return directory;
+            return RecordFile.Read(MachineIdPath, MachineIdSize) is { Length: > 0 } id ? EventId.Of(0, id, []).Hash : 0;
         }
-        catch (SerfException) when (StoreDirectory.IsInUse(path))
+        catch (SerfException)
         {
-            // Another agent has started at the same moment, and claims the directory meanwhile.
-            StoreDirectory.AwaitEndingAgent(path);
-            string node = config.Get(Settings.NodeName);
-            config.DefaultStore = owner.FindStore(Path.Join(Path.GetDirectoryName(path), DefaultStore.NameOf(node)));
-            if (config.DefaultStore == path)
-            {
-                throw;
-            }
-
-            return OpenDefault(config);
+            return 0;
         }
-    }
-
-    private void SweepUnused()
-    {
-        UnusedStores.RecordUse(_directory, Events.Options);
-        _unused.Sweep(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
     }
 
     // A vote does not wait for a sync of the events.
@@ -288,7 +235,7 @@ internal sealed class AgentStore : HostStore
         if (_thread.IsLastBatch)
         {
             _ = WriteNotes();
-            Events.Close();
+            _ = Events.Sync();
             _directory.Dispose();
         }
 
