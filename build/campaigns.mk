@@ -32,12 +32,12 @@ SCENARIO := PYTHONPATH='$(CURDIR)/tests/system' sh build/isolated.sh python3 -B
 .PHONY: sim simall simtrace simscale simfail campaign fuzz upgrade-test upgrade-data partition soak endure network outcomes \
   fleet-test setup-test service-test repeat-test ssh-test balancer eviction rolling containers bench compare crowd ssh ansible restart links \
   compat-test released-test released-build compat-libraries timed-test samples-test client-test prerequisites-blackbox \
-  release-check
+  episodes release-check
 
 ##@ Before a release
 
 # .github/workflows/nightly.yml has the same list.
-NIGHTLY := audit test-long blackbox model install-test client-test upgrade-test compat-test campaign fuzz
+NIGHTLY := audit test-long blackbox model install-test client-test upgrade-test compat-test episodes campaign fuzz
 
 release-check: ## run .ci/run, the nightly checks, and those of containers, systemd and all packages; takes hours, and needs root
 	@sh build/release-check.sh $(NIGHTLY) containers fleet-test dist dist-test arm64-test
@@ -187,6 +187,12 @@ client-test: client-smoke prerequisites-wine ## run the end-to-end tests of run,
 	rm -rf artifacts/windows
 	sh build/client.sh '$(VERSION)' artifacts/windows win-x64
 	sh tests/system/client/run.sh wine '$(NATIVE)' artifacts/windows
+
+episodes: SEEDS = $(ROUND)00..$(ROUND)99
+episodes: JOBS := 4
+episodes: prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## run agents without options through ordinary faults, and check each event: SEEDS=100..199 JOBS=4
+	@sh build/prerequisites.sh firewall
+	$(SCENARIO) tests/system/episodes/scenario.py '$(NATIVE)' '$(SEEDS)' '$(JOBS)'
 
 balancer: prerequisites-partition out/serf ## test twelve web servers behind HAProxy through deploys, restarts and kills
 	$(SCENARIO) tests/system/balancer/scenario.py out/serf

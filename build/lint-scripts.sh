@@ -1,5 +1,5 @@
 #!/bin/sh
-# lint-scripts.sh: checks shell scripts with ShellCheck, Python with pyflakes, and Python outside of tests/ with mypy.
+# lint-scripts.sh: checks shell scripts with ShellCheck, Python with pyflakes, and typed Python with mypy.
 # build/unlinted.txt lists the scripts of release 1.21, which are exempt. Unlike the Git history, a list is also in a
 # shallow clone and in an archive of the source.
 set -eu
@@ -17,7 +17,8 @@ scripts() {
 status=0
 scripts sh '(ba|da)?sh' | xargs -rd '\n' shellcheck --external-sources --source-path=SCRIPTDIR || status=1
 scripts py 'python3?' | xargs -rd '\n' "$(command -v pyflakes3 || echo pyflakes)" || status=1
-# One at a time, because scripts may have equal names. They may call the exempt modules, which have no types.
-scripts py 'python3?' | grep -v '^tests/' | MYPYPATH=tests/system xargs -rd '\n' -n 1 \
+# One at a time, because scripts may have equal names. They may call the exempt modules, which have no types. In tests/,
+# only the episodes must have types.
+scripts py 'python3?' | awk '!/^tests\// || /^tests\/system\/episodes\//' | MYPYPATH=tests/system xargs -rd '\n' -n 1 \
     mypy --strict --follow-imports=silent --allow-untyped-calls --no-error-summary --cache-dir=artifacts/mypy || status=1
 exit "$status"

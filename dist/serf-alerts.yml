@@ -150,6 +150,14 @@ groups:
       description: >-
         Run 'serf reload' on that server. Fix what it reports and repeat it, or restart the agent if a setting needs
         that.
+  - alert: SerfNoStore
+    expr: max by (job, member) (serf_alarm{kind="no-store"})
+    for: 5m
+    annotations:
+      summary: "{{ $labels.member }} is running without an event store"
+      description: >-
+        The agent cannot use its default store, and 'serf top' says why. Set event_store to a directory that it can
+        write, or to off, and restart it.
   - alert: SerfPingsLost
     expr: max by (job, member) (serf_alarm{kind="pings-lost"})
     annotations:

@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [audit, test-long, blackbox, model, install-test, client-test, upgrade-test, compat-test, campaign, fuzz]
+        target: [audit, test-long, blackbox, model, install-test, client-test, upgrade-test, compat-test, episodes, campaign, fuzz]
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     steps:
@@ -25,7 +25,7 @@ jobs:
       # An end-to-end test is skipped if it lacks a tool.
       - if: matrix.target == 'blackbox'
         run: sudo --preserve-env env "PATH=$PATH" make prerequisites-blackbox
-      # The simulator and the fuzzer get new seeds each night.
+      # The episodes, the simulator and the fuzzer get new seeds each night.
       - run: sudo --preserve-env env "PATH=$PATH" make ${{ matrix.target }} ROUND="$GITHUB_RUN_NUMBER" SEED="$GITHUB_RUN_NUMBER" JOBS=4
       - name: Keep the inputs that failed
         if: failure() && matrix.target == 'fuzz'

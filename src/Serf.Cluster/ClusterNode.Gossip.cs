@@ -28,6 +28,7 @@ internal abstract partial class ClusterNode : ISwimObserver
     void ISwimObserver.MemberGone(SwimMember member, Instant now)
     {
         _membership.Tracker.MarkGone(member, now);
+        _members.Find(member.Name.Span)?.SilentAt = _eventState.Clock.Time;
         Health.Forget(member.Name);
         OnMemberChanged(member.Name, isGone: true, now);
     }
@@ -57,6 +58,10 @@ internal abstract partial class ClusterNode : ISwimObserver
     string? ISwimObserver.RejectMerge(
         ReadOnlySpan<byte> name, in NodeAddress address, ReadOnlySpan<byte> meta, MemberState state) =>
         Options.ValidateNodeNames ? NodeName.Error(name, isStrict: true) : null;
+
+    string? ISwimObserver.RejectState(ReadOnlySpan<byte> state) =>
+        _events.Stored is { } stored && WireCodec.TryReadState(state, out SerfPushPullView view)
+        && StoreDigest.Read(view.Store) is { } digest ? stored.Return.RefusalOf(digest) : null;
 
     void ISwimObserver.UserMessage(ReadOnlySpan<byte> message, Instant now)
     {

@@ -1,4 +1,5 @@
 using System;
+using System.Linq;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 
@@ -14,6 +15,15 @@ internal abstract partial class ClusterNode : IPartObserver
     ulong IPartObserver.StateSum =>
         Array.Find(_extensions, static extension => extension.StateSum != 0)?.StateSum ?? 0;
 
+    string? IPartObserver.EarlierWork
+    {
+        get
+        {
+            string[] work = [.. _extensions.Select(static extension => extension.EarlierWork).OfType<string>()];
+            return work.Length == 0 ? null : string.Join(" and ", work);
+        }
+    }
+
     void IPartObserver.OnMemberJoined(ByteString name) => _queries.Collector.MemberJoined(name);
 
     void IPartObserver.OnMemberGone(ByteString name, Instant now) => _queries.Collector.MemberGone(name, now);
@@ -26,8 +36,6 @@ internal abstract partial class ClusterNode : IPartObserver
         {
             extension.OnMemberEvent(kind, member, now);
         }
-
-        _events.Stored?.Return.OnMembersChanged(now);
     }
 
     void IPartObserver.OnLeaveIntent(ReadOnlySpan<byte> name, bool isMember, Instant now)

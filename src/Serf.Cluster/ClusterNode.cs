@@ -80,7 +80,7 @@ internal abstract partial class ClusterNode
         _eventState = NewEventState(options, ~seed);
         _gossip = new GossipParts(_node, _members);
         _broadcasts = _gossip.Broadcasts;
-        _dispatcher = new EventDispatcher(_node, _members, _memberClock, _eventState);
+        _dispatcher = new EventDispatcher(_node, _members, _memberClock);
         _membership = new MembershipParts(_node, _members, _memberClock, _eventState, _gossip, _dispatcher);
         _clocks = new MemberClocks(_node, _members);
         _events = new UserEventParts(_node, _eventState, _members, Absent.Lost, _gossip, _dispatcher, store);
@@ -125,6 +125,9 @@ internal abstract partial class ClusterNode
 
     /// <summary>The node has fetched events from the store of a member.</summary>
     public bool HasFetchedEvents => _events.Stored is { Writer.FetchedCount: > 0 };
+
+    /// <inheritdoc cref="StoreStatus.SafeFrom"/>
+    public ulong SafeFrom => _events.Stored?.Writer.SafeFrom ?? 0;
 
     public LifecycleState State => _node.State;
 
@@ -240,8 +243,7 @@ internal abstract partial class ClusterNode
         _membership.Start(now);
         _broadcasts.Start(now);
         Swim.Start(now);
-        _events.Stored?.Return.Start(_node.Snapshot?.KnownPeers ?? []);
-        _events.Stored?.CatchUp.Start(now);
+        _events.Stored?.Start(now);
         Array.ForEach(_extensions, extension => extension.Start(now));
         Files.Start(_storeEnd, now);
         _succession.Start(now);
@@ -303,8 +305,8 @@ internal abstract partial class ClusterNode
 
     /// <summary>
     /// Joins through every target; joins run one after another. The call completes with the number of targets
-    /// that answered, and with an error if no target answered, or if a default store cuts the replay short. The
-    /// number is 0 if this node has reached only itself.
+    /// that answered, and with an error if no target answered, if the store cuts the replay short, or if it has work
+    /// that may belong to another cluster. The number is 0 if this node has reached only itself.
     /// </summary>
     /// <param name="ignoreOld">User events older than the join are not delivered.</param>
     /// <param name="onFailed">Receives the error of each target that fails. It must not call the node.</param>
@@ -313,10 +315,10 @@ internal abstract partial class ClusterNode
         IReadOnlyList<JoinTarget> targets, bool ignoreOld, CallCompleted onCompleted, Instant now,
         Action<string>? onFailed = null, bool isRequested = false)
     {
-        _events.Stored?.Return.OnJoin(targets, isRequested);
+        onCompleted = _events.Stored?.Return.OnJoin(isRequested, onCompleted) ?? onCompleted;
 
         // A client that repeats a failed join must not be told that it has its replay now.
-        if (!ignoreOld && HasDefaultStore && _events.Stored is { } stored
+        if (!ignoreOld && _events.Stored is { } stored
             && (stored.Return.IsOpen || (isRequested && stored.Replay.MayBeShort)))
         {
             onCompleted = stored.Replay.Guard(onCompleted, isRequested);
@@ -548,10 +550,7 @@ internal abstract partial class ClusterNode
 
             _queries.Receiver.TimeMin = queryTime + 1;
             _events.Stored?.Replay.SnapshotEnd = eventTime + 1;
-            if (isStored && HasDefaultStore)
-            {
-                _events.Stored!.Return.FollowSnapshot(Math.Max(eventTime, stay?.EventTime ?? 0));
-            }
+            _events.Stored?.OtherRuns.SnapshotEnd = Math.Max(eventTime, stay?.EventTime ?? 0) + 1;
         }
     }
 }

@@ -22,6 +22,9 @@ internal interface INodeExtension
     /// <summary>A sum over the state that members compare in a state exchange. Only one extension has one.</summary>
     ulong StateSum => 0;
 
+    /// <summary>Names the accepted work that earlier agents have left in the store; null for none.</summary>
+    string? EarlierWork => null;
+
     void Start(Instant now)
     {
     }
@@ -63,7 +66,7 @@ internal interface INodeExtension
     {
     }
 
-    /// <summary>The default store is from another cluster, which this one must not hear of.</summary>
+    /// <summary>The store is from another cluster, and no extension has <see cref="EarlierWork"/>.</summary>
     /// <param name="time">The event clock at the start. Later events are of this agent, and stay.</param>
     void OnClusterChanged(ulong time, Instant now)
     {

@@ -31,6 +31,9 @@ internal interface IPartObserver
     /// <summary>Another live member has an event store, and has reported no error of its disk.</summary>
     bool HasOtherWorkingStore { get; }
 
+    /// <inheritdoc cref="INodeExtension.EarlierWork"/>
+    string? EarlierWork { get; }
+
     /// <inheritdoc cref="INodeExtension.OnClusterChanged"/>
     void OnClusterChanged(ulong time, Instant now);
 

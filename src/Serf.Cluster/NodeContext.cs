@@ -49,6 +49,7 @@ internal sealed class NodeContext
         ForcedLeaves = new ForcedLeaves(this);
         MemberSigners = new MemberSigners(effects);
         _random = new Prng(seed);
+        RunId = new Prng(seed + 1).NextUInt64() | 1;
         Swim = new SwimNode(swimOptions, swimEffects, swimObserver, _random.NextUInt64());
     }
 
@@ -73,6 +74,9 @@ internal sealed class NodeContext
     public MemberSigners MemberSigners { get; }
 
     public ref Prng Random => ref _random;
+
+    /// <summary>A random number other than 0, which is new at each start.</summary>
+    public ulong RunId { get; }
 
     /// <summary>Scratch memory for one message. Any call of another part may overwrite it.</summary>
     public ByteBuffer Scratch { get; } = new();

@@ -1,5 +1,4 @@
 using System;
-using System.Collections.Generic;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Wire.Messages;
@@ -109,17 +108,11 @@ internal sealed record SerfOptions
     /// </summary>
     public bool ExpectsPeers { get; init; }
 
-    /// <summary>
-    /// Why the default store could not be opened; null if there is a store, or none is wanted. The node then refuses a
-    /// job unless another member can store it.
-    /// </summary>
-    public string? StoreError { get; init; }
-
-    /// <summary>The names of the <c>one:</c> handlers that do not run because of <see cref="StoreError"/>.</summary>
-    public IReadOnlyList<ByteString> UnservedQueues { get; init; } = [];
-
     /// <summary>A hash of the addresses that the node is configured to join.</summary>
     public ulong JoinHash { get; init; }
+
+    /// <summary>The work in the event store goes with the node, also into another cluster.</summary>
+    public bool TakesWorkAlong { get; init; }
 
     /// <summary>How many addresses the node is configured to join.</summary>
     public int JoinAddressCount { get; init; }

@@ -64,6 +64,9 @@ internal sealed class UserEventState(EventBuffer buffer)
     /// <summary>At the start, the store had only the IDs of some jobs up to this time. 0 if it had none.</summary>
     public ulong CompactedUntil { get; set; }
 
+    /// <summary>By the event store, earlier events are too old for other nodes. No state carries them.</summary>
+    public ulong ExpiredBefore { get; set; }
+
     /// <summary>When the last event was accepted.</summary>
     public Instant LastAt { get; set; } = Instant.LongAgo;
 

@@ -149,7 +149,7 @@ internal sealed class DeploysExtension : INodeExtension, IVersionFiles
         }
     }
 
-    void INodeExtension.OnClusterChanged(ulong time, Instant now) => Kept.ForgetEarlierAgents(now);
+    string? INodeExtension.EarlierWork => Kept.HadEntries ? "deploys or kept events" : null;
 
     EventRejection? INodeExtension.RejectionOf(ReadOnlySpan<byte> wireName, byte[]? payload)
     {

@@ -164,6 +164,13 @@ internal sealed class JobsExtension : INodeExtension
 
     void INodeExtension.OnSignersChanged(Instant now) => Copies.Wake(now);
 
+    string? INodeExtension.EarlierWork => WorkQueue.CountEarlierJobs() switch
+    {
+        0 => null,
+        1 => "1 job",
+        int count => $"{count} jobs",
+    };
+
     void INodeExtension.OnClusterChanged(ulong time, Instant now) => WorkQueue.ForgetEarlierAgents(time, now);
 
     IEventSender INodeExtension.SenderBefore(IEventSender next) => new JobSender(

@@ -91,12 +91,17 @@ class Network:
 
     def cut_in_half(self) -> None:
         first_of_second_half = self.hosts[len(self.hosts) // 2].address
+        self.drop(f"ip saddr < {first_of_second_half} ip daddr >= {first_of_second_half}",
+                  f"ip daddr < {first_of_second_half} ip saddr >= {first_of_second_half}")
+
+    def drop(self, *matches: str) -> None:
+        """Drops the packets that match one of these expressions of nftables."""
+        rules = "\n".join(f"{match} drop" for match in matches)
         self.switch.run("nft", "-f", "-", stdin=f"""
             table bridge cut {{
-                chain halves {{
+                chain rules {{
                     type filter hook forward priority 0
-                    ip saddr < {first_of_second_half} ip daddr >= {first_of_second_half} drop
-                    ip daddr < {first_of_second_half} ip saddr >= {first_of_second_half} drop
+                    {rules}
                 }}
             }}
             """)

@@ -26,13 +26,6 @@ internal abstract class Coalescer(TimeSpan coalescePeriod, TimeSpan quiescentPer
         }
     }
 
-    /// <summary>Holds the pending events as if they had just come.</summary>
-    public void Postpone(Instant now)
-    {
-        Cancel();
-        Absorbed(now);
-    }
-
     /// <summary>Passes on all events.</summary>
     public void Flush()
     {

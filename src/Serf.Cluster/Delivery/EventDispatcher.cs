@@ -12,7 +12,6 @@ namespace Serf.Cluster.Delivery;
 internal sealed class EventDispatcher : NodePart
 {
     private readonly LamportClock _memberClock;
-    private readonly UserEventState _eventState;
     private readonly MemberCoalescer? _members;
     private readonly UserCoalescer? _users;
 
@@ -22,10 +21,10 @@ internal sealed class EventDispatcher : NodePart
     private int _uncountedCount;
 
     /// <param name="memberClock">The snapshot stores this clock's time along with the members.</param>
-    public EventDispatcher(NodeContext node, IMemberView members, LamportClock memberClock, UserEventState eventState)
+    public EventDispatcher(NodeContext node, IMemberView members, LamportClock memberClock)
         : base(node)
     {
-        (CutOff, _memberClock, _eventState) = (new CutOffDetector(node, members), memberClock, eventState);
+        (CutOff, _memberClock) = (new CutOffDetector(node, members), memberClock);
         _addToMetrics = _ => AddToMetrics();
         SerfOptions options = node.Options;
         if (options.CoalescePeriod > TimeSpan.Zero && options.QuiescentPeriod > TimeSpan.Zero)
@@ -94,8 +93,8 @@ internal sealed class EventDispatcher : NodePart
         Node.Observer.OnEventAccepted(userEvent, now);
 
         // A refused event must not replace one that may run.
-        if (userEvent is { Coalesce: true } and not { Admission.Rejection: not null }
-            && (!userEvent.IsFetched || Node.HasDefaultStore) && _users is not null)
+        if (userEvent is { Coalesce: true, IsFetched: false } and not { Admission.Rejection: not null }
+            && _users is not null)
         {
             userEvent.IsSuperseded = !_users.Absorb(userEvent, now);
             Node.Effects.Merging(userEvent);
@@ -187,12 +186,6 @@ internal sealed class EventDispatcher : NodePart
             _members?.ReleaseJoins();
             _users.Awaited.Advance(_users.Release, now);
             _users.Trim();
-        }
-
-        // The next piece of missed events may replace those that are held.
-        if (_users?.Deadline <= now && Node.HasDefaultStore && _eventState is { IsCatchingUp: true, IsContacted: true })
-        {
-            _users.Postpone(now);
         }
 
         if (_users is not null && _users.Deadline <= now)

@@ -15,6 +15,9 @@ internal abstract class HandlerCheckpoint(HandlerKey key) : IDisposable
     /// <summary>The handler has saved it since its last sync began, for a run or another change of its own.</summary>
     public bool IsBusy { get; set; }
 
+    /// <summary>The last error of this file that the log has got; null for none.</summary>
+    public string? ReportedError { get; set; }
+
     public HandlerProgress Progress { get; } = new();
 
     /// <summary>Writes the state if it has changed.</summary>

@@ -45,7 +45,7 @@ internal sealed class HandlerScheduler(
     /// <summary>The position after the last stored event that was taken here.</summary>
     public ulong StoredEnd { get; set; }
 
-    /// <summary>Events that full queues have dropped.</summary>
+    /// <summary>Events that full queues, or the event store, have dropped before a handler got them.</summary>
     public long DroppedCount { get; private set; }
 
     private bool IsSupplyEnding => Table.Supplier?.IsEnding == true;
@@ -128,21 +128,31 @@ internal sealed class HandlerScheduler(
                 continue;
             }
 
-            if (stored.IsOfDefaultStore)
-            {
-                stored.Coalesce().ForEach(
-                    one => Observer.Dropped(one.Dropped, queue.Command, FailureText.ReplacedBy(one.Newer)));
-            }
-
             Activate(queue);
             ReadStored(queue);
             if (lostCount > 0)
             {
+                DroppedCount += (long)lostCount;
                 AddGap(queue);
                 Observer.Report(
                     LogLevel.Err,
                     $"agent: Script '{queue.Command}' fell too far behind: the event store dropped up to "
                     + $"{lostCount} events that it had not handled");
+            }
+        }
+    }
+
+    /// <summary>
+    /// The store has dropped the events before a position. A handler that hangs would not find that out by reading.
+    /// </summary>
+    public void OnStoreDropped(ulong start)
+    {
+        ulong next = Math.Min(start, StoredEnd);
+        foreach (HandlerQueue queue in Table.Queues)
+        {
+            if (queue.Stored is { MayRead: true } stored && stored.Cursor < next)
+            {
+                Fill(stored, [], next, lostCount: next - stored.Cursor);
             }
         }
     }

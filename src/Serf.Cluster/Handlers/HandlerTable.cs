@@ -32,9 +32,6 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
     /// <summary>Null if no handler has a <c>one:</c> filter. Set this like <see cref="Checkpoints"/>.</summary>
     public IHandlerSupplier? Supplier { get; set; }
 
-    /// <inheritdoc cref="StoreOptions.IsDefault"/>
-    public bool HasDefaultStore { get; set; }
-
     /// <summary>
     /// The delay between the agent's start and the first retry of a run that an earlier agent left
     /// unfinished.
@@ -197,7 +194,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
         foreach (HandlerCheckpoint checkpoint in checkpoints)
         {
             checkpoint.Restore();
-            Report(checkpoint.Save());
+            Report(checkpoint, checkpoint.Save());
             checkpoint.IsBusy = false;
         }
     }
@@ -219,10 +216,10 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
     public void Save(HandlerCheckpoint checkpoint)
     {
         checkpoint.IsBusy = true;
-        Report(checkpoint.Save());
+        Report(checkpoint, checkpoint.Save());
     }
 
-    public void Sync(HandlerCheckpoint checkpoint) => Report(checkpoint.Sync());
+    public void Sync(HandlerCheckpoint checkpoint) => Report(checkpoint, checkpoint.Sync());
 
     /// <summary>Discards a removed handler that has no work left.</summary>
     public void Remove(HandlerQueue queue)
@@ -260,12 +257,13 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
         return checkpoints;
     }
 
-    private void Report(string? error)
+    private void Report(HandlerCheckpoint checkpoint, string? error)
     {
-        if (error is not null)
+        // Handlers may go on while the disk fails, and each run saves its checkpoint.
+        if (error is not null && error != checkpoint.ReportedError)
         {
-            // A default store says once that its disk fails.
-            observer.Report(HasDefaultStore ? LogLevel.Debug : LogLevel.Err, $"agent: {error}");
+            checkpoint.ReportedError = error;
+            observer.Report(LogLevel.Err, $"agent: {error}");
         }
     }
 
@@ -284,10 +282,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
             edited?.Source = null;
             queue.Source = taken ?? (queue.IsSupplied
                 ? Supplier!.NewSource(NewCheckpoint(queue), end)
-                : new StoredEventQueue(host, NewCheckpoint(queue), end, InterruptedDelayOf(queue))
-                {
-                    IsOfDefaultStore = HasDefaultStore && queue.Application is null,
-                });
+                : new StoredEventQueue(host, NewCheckpoint(queue), end, InterruptedDelayOf(queue)));
             queue.Source.Filters = queue.Filters;
             queue.Source.Attach(queue, Awake);
             queue.Source.Checkpoint.Key = queue.Key;

@@ -20,9 +20,6 @@ internal sealed class StoredEventQueue : HandlerSource
     // Nothing announces that the wall clock has been set.
     private const int ClockPollMilliseconds = 2000;
 
-    // A run after such a pause is no part of a burst, which a sync for each run would slow down.
-    private const int PauseMilliseconds = 1000;
-
     // The retry of an interrupted run waits up to this long, in case the handler has caused the restart.
     private static readonly TimeSpan _interruptedDelayMax = TimeSpan.FromMinutes(10);
 
@@ -66,7 +63,6 @@ internal sealed class StoredEventQueue : HandlerSource
     // Any event of the previous agent's last batch may have ended that agent. They go alone, so that each run counts.
     private int _suspectCount;
     private bool _hasBegun;
-    private long? _endedAt;
 
     /// <param name="next">The position of the next event. A new handler begins there.</param>
     /// <param name="interruptedDelay">
@@ -85,12 +81,6 @@ internal sealed class StoredEventQueue : HandlerSource
 
     /// <summary>No run is repeated.</summary>
     public bool IsOnce { get; private set; }
-
-    /// <summary>
-    /// The handler may have been written for an agent without a store, which never repeats a run, and merges all
-    /// coalescable events (<c>docs/event-handlers.md#the-default-store</c>).
-    /// </summary>
-    public bool IsOfDefaultStore { get; init; }
 
     /// <summary>
     /// The progress must be on the disk before the run begins. Otherwise a handler that crashes the machine
@@ -145,8 +135,10 @@ internal sealed class StoredEventQueue : HandlerSource
         IsOpening || position >= Progress.Next || Progress.Open.ContainsKey(position);
 
     /// <summary>There is room for more events from the store.</summary>
-    public bool WantsEvents =>
-        IsBehind && !IsOpening && !IsRemoved && !IsReading && Quarters <= 1;
+    public bool WantsEvents => MayRead && Quarters <= 1;
+
+    /// <summary>The handler needs the stored events from <see cref="Cursor"/> on, and has not asked for them.</summary>
+    public bool MayRead => IsBehind && !IsOpening && !IsRemoved && !IsReading;
 
     public override long ReadyAt
     {
@@ -204,12 +196,7 @@ internal sealed class StoredEventQueue : HandlerSource
         Cursor = _resumed.Count > 0 ? _resumed.Min : Progress.Next;
         _openedAt = Host.Now;
         Progress.RecordStart();
-
-        // In HashiCorp Serf, a restart of the agent is the cure for a script that hangs.
-        if (isWorker || !IsOfDefaultStore)
-        {
-            Orphan = Host.FindOrphan(Progress.Process, Progress.ProcessStart, isWorker);
-        }
+        Orphan = Host.FindOrphan(Progress.Process, Progress.ProcessStart, isWorker);
     }
 
     /// <summary>
@@ -339,37 +326,6 @@ internal sealed class StoredEventQueue : HandlerSource
         EndDoubtIfIdle();
     }
 
-    /// <summary>Drops the waiting events that a later one replaces. The store has the merged ones too.</summary>
-    /// <returns>Each dropped event, with the one that replaces it.</returns>
-    public List<(HandlerInvocation Dropped, EventId Newer)> Coalesce()
-    {
-        List<(HandlerInvocation, EventId)> dropped = [];
-        Dictionary<ByteString, UserEvent> newest = new(ByteString.Comparer);
-        for (LinkedListNode<HandlerInvocation>? node = _waiting.Last, previous; node is not null; node = previous)
-        {
-            previous = node.Previous;
-            if (node.Value.Event is not UserEvent { Coalesce: true, Admission: null or { Rejection: null } } waiting
-                || Progress.Open.GetValueOrDefault(waiting.Position).RunCount > 0 || node == _lastFailed)
-            {
-                continue;
-            }
-
-            if (newest.GetValueOrDefault(waiting.MergeName) is not { } newer
-                || newer.LamportTime <= waiting.LamportTime)
-            {
-                newest[waiting.MergeName] = waiting;
-                continue;
-            }
-
-            dropped.Add((node.Value, newer.Id));
-            _size -= SizeOf(node.Value);
-            _waiting.Remove(node);
-            Progress.End(waiting.Position);
-        }
-
-        return dropped;
-    }
-
     public override HandlerInvocation Begin()
     {
         _lastFailed = null;
@@ -389,8 +345,7 @@ internal sealed class StoredEventQueue : HandlerSource
         _running = position;
         OpenEvent found = Progress.Open.GetValueOrDefault(position);
         _interruptedAge = found.InterruptedAge;
-        bool followsPause = IsOfDefaultStore && (_endedAt is null || Host.Now - _endedAt > PauseMilliseconds);
-        MustSync = !found.IsRunning && (IsOnce || followsPause || (!_hasBegun && position < _firstEnd));
+        MustSync = !found.IsRunning && (IsOnce || (!_hasBegun && position < _firstEnd));
         _hasBegun |= !found.IsRunning;
         return found.IsRunning
             ? invocation with { Source = this, Attempt = found.RunCount, IsInterrupted = true }
@@ -550,7 +505,6 @@ internal sealed class StoredEventQueue : HandlerSource
     {
         long now = Host.Now;
         _running = null;
-        _endedAt = now;
         EndDoubtIfIdle();
         ulong position = PositionOf(invocation);
         if (position < _skippedEnd)
@@ -683,10 +637,10 @@ internal sealed class StoredEventQueue : HandlerSource
     }
 
     // The third crash of a client is final: the event may be its cause.
-    private int RetryCountMinAfter(RunOutcome outcome) => outcome switch
+    private static int RetryCountMinAfter(RunOutcome outcome) => outcome switch
     {
         { IsDisconnected: true } => 2,
-        { IsInterrupted: true } when !IsOfDefaultStore => 1,
+        { IsInterrupted: true } => 1,
         _ => 0,
     };
 

@@ -24,6 +24,7 @@ internal sealed record Alarm(string Kind, string Name, string Text, string Reaso
     public const string Once = "once";
     public const string OnceOverdue = "once-overdue";
     public const string ReloadFailed = "reload-failed";
+    public const string NoStore = "no-store";
     public const string PingsLost = "pings-lost";
     public const string EventsLost = "events-lost";
     public const string HandlerHangs = "handler-hangs";

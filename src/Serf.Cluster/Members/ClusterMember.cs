@@ -99,6 +99,15 @@ internal sealed class ClusterMember(ByteString name)
     /// <summary>The same clock when it failed or began to leave; 0 if an operator has given it up.</summary>
     public ulong GoneAt { get; set; }
 
+    /// <summary>The event clock when it failed or its leave was over. It has received no later event.</summary>
+    public ulong SilentAt { get; set; }
+
+    /// <summary>The identifier of its event store in the last state exchange; 0 if that is not known.</summary>
+    public ulong StoreId { get; set; }
+
+    /// <summary>The event clock at that exchange.</summary>
+    public ulong StoreSeenAt { get; set; }
+
     /// <summary>The member is known to have an event store.</summary>
     public bool KeepsEvents { get; set; }
 

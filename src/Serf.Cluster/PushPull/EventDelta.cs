@@ -12,10 +12,12 @@ namespace Serf.Cluster.PushPull;
 internal sealed class EventDelta(UserEventState eventState)
 {
     /// <summary>The earliest time whose events this node accepts.</summary>
-    private ulong WantedFrom => Math.Max(eventState.Floor, eventState.TimeMin);
+    private ulong WantedFrom => Math.Max(Floor, eventState.TimeMin);
 
     /// <summary>The earliest time whose events this node sends.</summary>
-    private ulong SentFrom => Math.Max(1, Math.Max(eventState.PeerFloor, eventState.Floor));
+    private ulong SentFrom => Math.Max(1, Math.Max(eventState.PeerFloor, Floor));
+
+    private ulong Floor => Math.Max(eventState.Floor, eventState.ExpiredBefore);
 
     /// <summary>Writes the times that have events, with a short checksum of each.</summary>
     /// <param name="salt">A new random number for each exchange. Different events of one time may have equal

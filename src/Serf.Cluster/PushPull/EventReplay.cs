@@ -26,11 +26,11 @@ internal sealed class EventReplay(
     /// </summary>
     private const int SortCountMax = Limits.EventTimeCount + 1;
 
-    // The last state that this node has written was an answer. The peer's state is merged right after that.
-    private bool _hasAnswered;
-
-    // The exchange with which the node has joined, if its default store has waited for another one.
+    // The exchange with which the node has joined, if its store has waited for another one.
     private (ulong ClusterTime, bool? IgnoresOld)? _firstExchange;
+
+    // The node has arrived through a tentative digest. The next one has the lineages that begin with that arrival.
+    private bool _awaitsLineages;
 
     public bool HasStore => stored is not null;
 
@@ -65,8 +65,12 @@ internal sealed class EventReplay(
     {
         if (!eventState.IsContacted)
         {
-            _hasAnswered = node.Swim.IsAnswering;
             early.Meet(isJoined: IsPeerNew);
+        }
+
+        if (stored is { Return.IsOpen: true })
+        {
+            stored.Return.BeforeState();
         }
 
         // In a join, the peer may be a member that was away for a long time. This node then has failed or
@@ -95,6 +99,7 @@ internal sealed class EventReplay(
         // them that the state has all that it has missed, and deliver them ahead of those that it lacks. A store brings
         // them back after a restart. Without one, a later join may have raised the cutoff above a past that is whole.
         from = Math.Max(from, stored is null ? eventState.EmptyBefore : eventState.TimeMin);
+        from = Math.Max(from, eventState.ExpiredBefore);
         eventState.Buffer.CopyTo(sent, from, eventState.Clock.Time, FetchedByPeerFrom(dialled));
         Add(sent, ref state);
     }
@@ -108,22 +113,24 @@ internal sealed class EventReplay(
     {
         ulong clusterTime = LamportClock.Believed(view.EventTime);
         StoreDigest? digest = ReadDigest(view, now);
+
+        // The gossip layer does not recognise an exchange with this node itself if its address is translated.
+        if (digest?.Node == node.Name)
+        {
+            return;
+        }
+
         if (digest is not null)
         {
-            stored!.Writer.Ages.Learn(digest);
+            stored!.Learn(digest, clusterTime, now);
         }
 
         if (stored is { Return.IsOpen: true })
         {
-            // A list of join addresses may include this node's own, which shows nothing about the cluster.
-            if (digest?.Node == node.Name)
-            {
-                return;
-            }
-
             stored.Replay.OnPeerEvents(EarliestOf(view, digest));
             bool? skipsOld = _firstExchange?.IgnoresOld ?? ignoresOld;
-            FirstPeer peer = new(clusterTime, ListsThisNode(view), _hasAnswered, IsAskedToReplay: skipsOld == false);
+            FirstPeer peer = new(
+                clusterTime, ListsThisNode(view), IsAlone: CountOthers(view.Statuses) <= 1, skipsOld == false);
             if (!stored.Return.TryDecide(digest, peer, now))
             {
                 _firstExchange ??= (clusterTime, ignoresOld);
@@ -140,21 +147,28 @@ internal sealed class EventReplay(
         // The peer may be about to forget a past that it does not share with this node.
         if (digest is { IsTentative: true } && !stored!.CatchUp.SharesPastWith(digest))
         {
-            digest = new StoreDigest { Node = digest.Node, Floor = clusterTime };
+            digest.Lineages.Clear();
+            digest.Sums.Clear();
+            digest.Floor = clusterTime;
         }
 
         Merge(view, digest, ignoresOld, isInside, now);
         stored?.Search.Record(digest, now);
     }
 
-    // A new default store takes from the peer's store only what the snapshot shows as missed.
-    private void CheckReplayOfReturn(in SerfPushPullView view, StoreDigest? digest, ulong clusterTime)
+    // A new store begins where the snapshot's last stay has ended. A leave has reset the snapshot's own time.
+    private void BeginStoreAt(ulong missedFrom, in SerfPushPullView view, StoreDigest? digest, bool replays)
     {
-        if (node.HasDefaultStore && !HasPast && eventState.MissedFrom is { } from && from >= digest?.WholeFrom)
+        if (!replays)
         {
+            eventState.TimeMin = Math.Max(eventState.TimeMin, missedFrom);
+        }
+        else if (missedFrom >= digest?.WholeFrom)
+        {
+            // Even then, it takes from the peer's store only what it has missed.
             stored!.Replay.OnPeerEvents(EarliestOf(view, digest));
-            stored.Replay.OnReturned(from);
-            stored.Replay.OnReplay(clusterTime);
+            stored.Replay.OnReturned(missedFrom);
+            stored.Replay.OnReplay(LamportClock.Believed(view.EventTime));
         }
     }
 
@@ -171,12 +185,11 @@ internal sealed class EventReplay(
         bool isNewcomer = isFirst && eventState.MissedFrom is null && !HasPast;
         if (isNewcomer)
         {
-            Arrive(view, clusterTime, ignoresOld, now);
+            Arrive(view, digest, ignoresOld, now);
         }
-
-        if (isFirst && ignoresOld == false)
+        else if (isFirst && stored is { Writer.HasPast: false } && eventState.MissedFrom is { } from)
         {
-            CheckReplayOfReturn(view, digest, clusterTime);
+            BeginStoreAt(from, view, digest, replays: ignoresOld == false);
         }
 
         if (isFirst && stored is not null)
@@ -189,7 +202,7 @@ internal sealed class EventReplay(
             ignoresOld == true && !isInside && !isNewcomer && stored is not { Writer.HasPast: true };
         if (leavesOut && IsStillNewTo(digest))
         {
-            RaiseStoredCutoff(clusterTime, now);
+            RaiseStoredCutoff(digest!, clusterTime, now);
         }
 
         if (stored is not null && MergeFromStore(view, digest, (before, clusterTime), isFirst, now))
@@ -230,11 +243,16 @@ internal sealed class EventReplay(
     }
 
     /// <summary>A node without a past in this cluster decides with which event it begins.</summary>
-    private void Arrive(in SerfPushPullView view, ulong clusterTime, bool? ignoresOld, Instant now)
+    private void Arrive(in SerfPushPullView view, StoreDigest? digest, bool? ignoresOld, Instant now)
     {
-        (ulong joinedAt, bool? skipsOld) = _firstExchange ?? (clusterTime, ignoresOld);
+        (ulong joinedAt, bool? skipsOld) = _firstExchange ?? (LamportClock.Believed(view.EventTime), ignoresOld);
         bool replays = !(skipsOld ?? !node.Options.ReplaysOnJoin);
         eventState.TimeMin = Math.Max(eventState.TimeMin, UserEventState.ArrivalTime(joinedAt, replays));
+        if (!replays)
+        {
+            stored?.Cutoff.Arrive(digest, now);
+        }
+
         eventState.EmptyBefore = eventState.TimeMin;
         eventState.NewSince = ListsThisNode(view) ? 0 : eventState.TimeMin;
         node.Snapshot?.RecordArrival(Math.Max(eventState.TimeMin, 1) - 1, now);
@@ -247,10 +265,11 @@ internal sealed class EventReplay(
     private bool IsStillNewTo(StoreDigest? digest) => digest is not null && eventState.MissedFrom is null
         && StoreLineages.IsYounger(stored!.Writer.Lineages, digest.Lineages, stored.Writer.Ages);
 
-    private void RaiseStoredCutoff(ulong time, Instant now)
+    private void RaiseStoredCutoff(StoreDigest digest, ulong time, Instant now)
     {
+        stored!.Cutoff.Arrive(digest, now);
         eventState.TimeMin = Math.Max(eventState.TimeMin, time);
-        stored!.Writer.Arrive(Math.Max(eventState.TimeMin, 1));
+        stored.Writer.Arrive(Math.Max(eventState.TimeMin, 1));
         node.Snapshot?.RecordArrival(Math.Max(eventState.TimeMin, 1) - 1, now);
     }
 
@@ -295,8 +314,8 @@ internal sealed class EventReplay(
 
     private void Add(List<EventBucket?> sent, ref SerfPushPull state)
     {
-        state.Store = stored is null ? default : stored.CatchUp.WriteDigest(isTentative: stored.Return.IsOpen);
-        state.EventTime = early.ClockWithout;
+        state.Store = stored is null ? default : stored.WriteDigest(DialledMember);
+        state.EventTime = Math.Max(early.ClockWithout, stored?.Return.ClockMin ?? 0);
         state.Events = CollectionsMarshal.AsSpan(sent);
     }
 
@@ -335,7 +354,7 @@ internal sealed class EventReplay(
         // If the clock passed the old time among the current members, it was restarted with them.
         bool isAnew = !isFirst && before > stay.EventTime + 1;
 
-        bool isUnverified = !stay.HasPeers && digest is not null && IsOfOtherCluster(view, digest);
+        bool isUnverified = !stay.HasPeers && digest is not null && IsOfOtherCluster(view, digest, isFirst);
         eventState.ResumedStay = !isAnew && !isUnverified && stay.Shares(members, node.Name) ? stay : null;
         if (eventState.ResumedStay is not null)
         {
@@ -346,21 +365,16 @@ internal sealed class EventReplay(
     }
 
     /// <summary>By its store, this node was not in the peer's cluster.</summary>
-    private bool IsOfOtherCluster(in SerfPushPullView view, StoreDigest digest)
+    private bool IsOfOtherCluster(in SerfPushPullView view, StoreDigest digest, bool isFirst)
     {
-        if (stored!.CatchUp.SharesPastWith(digest))
+        if (stored!.CatchUp.SharesPastWith(digest) || (isFirst && ListsThisNode(view)))
         {
             return false;
         }
 
-        if (!node.HasDefaultStore)
-        {
-            return true;
-        }
-
-        // A default store has found out before that this is its cluster. But it may only have been looking for it.
-        return stored.Writer.Lineages.Count > 0 && !ListsThisNode(view)
-            && StoreLineages.IsYounger(stored.Writer.Lineages, digest.Lineages, stored.Writer.Ages);
+        // The same addresses lead to the same cluster, unless the node has only been looking for it.
+        return !isFirst || stored.Return.IsRedirected || (stored.Writer.Lineages.Count > 0
+            && StoreLineages.IsYounger(stored.Writer.Lineages, digest.Lineages, stored.Writer.Ages));
     }
 
     /// <returns>True if the recent events in the state are not needed: the store gets them and older ones in
@@ -398,7 +412,8 @@ internal sealed class EventReplay(
             }
         }
 
-        bool isArrival = isFirst && !HasPast && !stored.Unsent.ArePast;
+        bool isArrival = isFirst ? !HasPast && !stored.Unsent.ArePast : _awaitsLineages;
+        _awaitsLineages = isArrival && digest.IsTentative && digest.Lineages.Count == 0;
         catchUp.HandleDigest(digest, times.Before, times.Cluster, isArrival, now);
         stored.Provisional.Check(now);
         if (!isFirst && digest.BroughtTime > times.Before)

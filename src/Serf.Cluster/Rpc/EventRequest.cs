@@ -21,6 +21,9 @@ internal record struct EventRequest(
     /// <summary>The agent must not send an event that every node would refuse for its signature.</summary>
     public bool IsChecked { get; set; }
 
+    /// <summary>The client would rather wait than make the store drop events of this agent's handlers.</summary>
+    public bool IsPaced { get; set; }
+
     /// <summary>Only for <c>publish</c>: the name must be a queue, and is made one if it is none.</summary>
     public bool IsJob { get; set; }
 
@@ -56,6 +59,7 @@ internal record struct EventRequest(
         }
 
         Name = fields.Text(0, "Name"u8, Name);
+        IsPaced = fields.Flag(10, "Paced"u8, IsPaced, isOptional: true);
         Payload = fields.Bytes(1, "Payload"u8, Payload);
         if (fields.Includes(!Trace.IsEmpty))
         {

@@ -13,14 +13,28 @@ namespace Serf.Cluster.Store;
 /// </summary>
 internal sealed class AgeRetention(TimeSpan ageMax, ulong end)
 {
-    // Long enough for a clock that is set over the network after boot.
-    private static readonly TimeSpan _timeoutMax = TimeSpan.FromHours(1);
+    // The first event of a file stays this much too long. Together with the timeout, that is less than a day.
+    private const long SpanMillisecondsMax = 20 * 3_600_000;
+    private const long SpanMillisecondsMin = 1000;
 
-    // A difference that is worth a record in the file.
-    private static readonly TimeSpan _tolerance = TimeSpan.FromMinutes(1);
+    private readonly long _spanMilliseconds =
+        Math.Clamp((long)ageMax.TotalMilliseconds, SpanMillisecondsMin, SpanMillisecondsMax);
 
-    private readonly TimeSpan _timeout = ageMax < _timeoutMax ? ageMax : _timeoutMax;
     private ulong _end = end;
+
+    /// <summary>Long enough for a clock that is set over the network after boot.</summary>
+    public static TimeSpan TimeoutMax { get; } = TimeSpan.FromHours(1);
+
+    /// <summary>A smaller error of the wall clock does not matter.</summary>
+    public static TimeSpan Tolerance { get; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>How long the wall clock must give the same verdict.</summary>
+    public TimeSpan Timeout => ageMax < TimeoutMax ? ageMax : TimeoutMax;
+
+    /// <summary>Whether a further event would keep the file's first one for too long.</summary>
+    /// <remarks>A wrong clock only makes the file end sooner.</remarks>
+    public bool IsSpanOver(StoreSegment open, long wallTime) =>
+        open.Count > 0 && Math.Abs(wallTime - open.OldestAt) >= _spanMilliseconds;
 
     /// <summary>Checks all files. Call this periodically, and soon after events were added.</summary>
     /// <param name="wallTime">Milliseconds since 1970.</param>
@@ -40,7 +54,7 @@ internal sealed class AgeRetention(TimeSpan ageMax, ulong end)
             if (segment.GotAt is { } got)
             {
                 long newestAt = wallTime - (long)(now - got).TotalMilliseconds;
-                isNoteDue = Math.Abs(newestAt - segment.NewestAt) > _tolerance.TotalMilliseconds;
+                isNoteDue = Math.Abs(newestAt - segment.NewestAt) > Tolerance.TotalMilliseconds;
                 segment.NewestAt = newestAt;
             }
 
@@ -60,6 +74,6 @@ internal sealed class AgeRetention(TimeSpan ageMax, ulong end)
         }
 
         // Only the age of a file from an earlier run depends on the wall clock.
-        return segment.GotAt is not null || now - segment.OldSince >= _timeout;
+        return segment.GotAt is not null || now - segment.OldSince >= Timeout;
     }
 }

@@ -66,7 +66,7 @@ internal sealed partial class EventStore
     }
 
     /// <summary>Compacts files until the store has room. If that is not enough, drops the oldest.</summary>
-    public void Compact(FinishedJobs jobs, Instant now)
+    public void Compact(FinishedJobs jobs)
     {
         foreach (OldFile file in jobs.Files)
         {
@@ -91,7 +91,7 @@ internal sealed partial class EventStore
             _segments[index].TombstoneSum = file.TombstoneSum;
         }
 
-        DropExcess(now, mayCompact: false);
+        DropExcess(mayCompact: false);
     }
 
     // Without the file of the identities, the events that the result lacks would be forgotten.

@@ -1,7 +1,4 @@
 using System;
-using System.Collections.Generic;
-using Serf.Cluster.Store.Format;
-using Serf.Cluster.Store.Pipeline;
 
 namespace Serf.Cluster.Store;
 
@@ -11,17 +8,11 @@ internal sealed partial class EventStore
     /// <inheritdoc cref="FallbackDirectory.Error"/>
     public string? DiskError => Fallback?.Error;
 
-    /// <inheritdoc cref="StoreHeader.IsStale"/>
-    internal bool IsStale => _head.IsStale;
+    /// <summary>The position after the events that the last agent had only in memory; 0 if it had none.</summary>
+    public ulong UnsavedEnd { get; private set; }
 
-    /// <inheritdoc cref="StoreHeader.IsDisplaced"/>
-    internal bool IsDisplaced => _head.IsDisplaced;
-
-    /// <inheritdoc cref="StoreHeader.Joining"/>
-    internal ulong Joining => _head.Joining;
-
-    /// <inheritdoc cref="StoreHeader.Peers"/>
-    internal IReadOnlyList<uint> Peers => _head.Peers;
+    /// <summary>How many of those events a handler had not finished. The host sets it at the start.</summary>
+    public ulong UnrunCount { get; set; }
 
     private FallbackDirectory? Fallback => _directory as FallbackDirectory;
 
@@ -44,33 +35,17 @@ internal sealed partial class EventStore
     /// <summary>Writes what a default store has only in memory, and so finds out whether its disk works.</summary>
     public void SavePostponed() => Fallback?.Save();
 
-    internal void SetJoining(ulong hash)
-    {
-        _head.Joining = hash;
-        _ = WriteHead();
-    }
+    /// <summary>No handler of this agent starts for a later event, so the next agent may fetch those again.</summary>
+    public void EndProgress() => Fallback?.HasEnded = HasPast;
 
-    internal void SetPeers(uint[] peers)
+    /// <summary>The last agent has delivered events that its disk did not take. They must not run again.</summary>
+    internal void SkipUnsaved(UnsavedProgress unsaved)
     {
-        _head.Peers = peers;
-        _ = WriteHead();
+        if (unsaved.End > End)
+        {
+            UnsavedEnd = unsaved.End;
+            TimeMax = Math.Max(TimeMax, unsaved.Time);
+            _head.Since = HasPast ? TimeMax + 1 : 0;
+        }
     }
-
-    /// <summary>The events of earlier agents belong to another cluster. No node gets them any more.</summary>
-    /// <param name="position">The end of the store at this start.</param>
-    /// <param name="time">The event clock at this start.</param>
-    internal void LeaveCluster(ulong position, ulong time)
-    {
-        _head.Floor = Math.Max(Floor, time);
-        _head.Since = 0;
-        _head.Unsent = new UnsentRange(position);
-        _head.Lineages.Clear();
-        _head.Peers = [];
-        _ = WriteHead();
-        Forget();
-    }
-
-    // Without a store, an event that may be merged away does not wait for a disk, and it is no worse off with this one.
-    private bool NeedsSync(UserEvent userEvent) => userEvent.IsOwn
-        && (!_options.IsDefault || userEvent is not { Coalesce: true, IsPlain: true } || IsOwnJob(userEvent));
 }

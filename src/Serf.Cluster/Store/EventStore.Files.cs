@@ -70,7 +70,7 @@ internal sealed partial class EventStore
         ulong total = Sums.TotalFrom(BlockChecksums.BlockOf(Floor));
         StoreStatus status = new(
             Sums.Changes!, total, Floor, HasDamage, HasDamage ? MissingCount : 0, Start, _segments[^1].First,
-            DiskError);
+            SafeFrom, ExpiredBefore, DiskError);
         if (status.Changes.Count == 0 && status == _lastStatus)
         {
             return null;
@@ -212,6 +212,20 @@ internal sealed partial class EventStore
 
         _unsynced.CopyTo(content);
         return _directory.Replace(last.File, content.Written);
+    }
+
+    private void FinishSegment()
+    {
+        if (Sync() is { } reason)
+        {
+            // Accept events anyway. Only a power failure could lose the events of this file.
+            _log.Write(LogLevel.Err, $"serf: Event store: {reason}");
+        }
+
+        _head.FinishedEnd = TimeMax + 1;
+        _ = WriteHead();
+        BeginSegment();
+        _hasFinished = true;
     }
 
     private void BeginSegment()

@@ -8,6 +8,9 @@ namespace Serf.Cluster.Store;
 // How the store stays within its limits, and those of its disk.
 internal sealed partial class EventStore
 {
+    // The room that is set aside for the record of a run, in a packed file.
+    private const int RunRecordSize = 256;
+
     // A file was finished, and can be packed.
     private bool _hasFinished;
 
@@ -46,7 +49,8 @@ internal sealed partial class EventStore
             IndexNext();
         }
 
-        DropExcess(now, mayCompact);
+        DropExpired(wallTime, now);
+        DropExcess(mayCompact);
         if (!mayPackMore)
         {
             // A burst has made them large. Until its files are packed, each would need new memory.
@@ -61,6 +65,33 @@ internal sealed partial class EventStore
     /// Returns the position of the first event that a handler still needs. Runs on the thread of the store.
     /// </summary>
     public Func<ulong>? FirstNeeded { get; set; }
+
+    /// <summary>Called on the thread of the store with the new <see cref="Start"/>, after a file was dropped.</summary>
+    public Action<ulong>? Dropped { get; set; }
+
+    /// <summary>
+    /// The events of a handler that has not reached this position take half of the store, with the records of their
+    /// runs. The other half is for the events of other senders, and for those that are on their way.
+    /// </summary>
+    private ulong SafeFrom
+    {
+        get
+        {
+            // The open file does not count by itself, because its end moves with each event.
+            long size = SizeOf(_segments[^1]);
+            for (int index = _segments.Count - 2; index >= 0; index--)
+            {
+                StoreSegment segment = _segments[index];
+                size += SizeOf(segment);
+                if (size + ((long)(End - segment.First) * RunRecordSize) > _options.SizeMax / 2)
+                {
+                    return segment.End;
+                }
+            }
+
+            return Start;
+        }
+    }
 
     /// <summary>Packs a file if the disk has no room for events, or drops the oldest one.</summary>
     /// <param name="dropsNeeded">Allows dropping a file with events that a handler still needs.</param>
@@ -84,8 +115,7 @@ internal sealed partial class EventStore
             return true;
         }
 
-        bool isNeeded = FirstNeeded?.Invoke() < _segments[0].End;
-        if (isNeeded && !dropsNeeded)
+        if (IsNeeded(_segments[0]) && !dropsNeeded)
         {
             return false;
         }
@@ -104,23 +134,20 @@ internal sealed partial class EventStore
 
     private bool HasFiles => _segments.Count > 1 || _segments[0].Count > 0;
 
-    private bool ExceedsLimit(Instant now) => HasFiles && (IsOverfull || _ages.IsTooOld(_segments[0], now));
+    private bool IsNeeded(StoreSegment segment) => FirstNeeded?.Invoke() < segment.End;
 
-    private void DropExcess(Instant now, bool mayCompact)
+    private void DropExcess(bool mayCompact)
     {
-        while (ExceedsLimit(now))
+        while (HasFiles && IsOverfull)
         {
             // Packed files are much smaller, so there may be no need to drop any.
-            if (IsOverfull)
+            if (PackNext())
             {
-                if (PackNext())
-                {
-                    continue;
-                }
+                continue;
             }
 
             // Finished jobs give way first.
-            if (mayCompact && !_ages.IsTooOld(_segments[0], now))
+            if (mayCompact)
             {
                 break;
             }
@@ -199,6 +226,7 @@ internal sealed partial class EventStore
             _repair.Release();
         }
 
+        Dropped?.Invoke(Start);
         return true;
     }
 }

@@ -6,11 +6,13 @@ using Serf.Primitives.Diagnostics;
 
 namespace Serf.Cluster.Store;
 
-// Writing the history. A file without events cannot be finished, so it drops its oldest notes when it is full.
+// Writing the history. A file without events cannot be finished, so it drops notes when it is full or they are too old.
 internal sealed partial class EventStore
 {
     // A file reaches this size only if it cannot be trimmed. It must stay small enough to be read at a start.
     private const long UntrimmedSizeMax = Limits.StoreFileSizeMax / 4 * 3;
+
+    private delegate bool NoteTest(in StoreRecord record);
 
     /// <summary>Adds what <see cref="AuxiliaryRecords"/> has written.</summary>
     /// <returns>Null, or the reason why it was not written.</returns>
@@ -35,10 +37,7 @@ internal sealed partial class EventStore
         // Once per chunk, so that a disk without room for a second file is not tried again for each note.
         if (_segments[^1].Chunks.Length != chunkCount)
         {
-            if (TrimNotes() is { } error)
-            {
-                _log.Write(LogLevel.Warn, $"serf: Event store: cannot drop old entries of the history: {error}");
-            }
+            WarnOfUntrimmed(TrimNotes());
         }
 
         return null;
@@ -48,34 +47,77 @@ internal sealed partial class EventStore
     {
         while (_segments[^1] is { Count: 0 } last && last.Notes.Excess(_options.FileSize) != default)
         {
-            // Only after a sync is it certain that the file has all its records.
-            using ByteBuffer content = new();
-            if ((Sync() ?? _directory.Read(last.File, 0, (int)last.Size, content)) is { } unread)
+            NoteSizes excess = last.Notes.Excess(_options.FileSize);
+            if (DropNotes(TakeFromExcess) is { } error)
             {
-                return unread;
+                return error;
             }
 
-            using ByteBuffer kept = new();
-            CopyWithout(last.Notes.Excess(_options.FileSize), content.Written, kept);
-            if (_directory.Replace(last.File, kept.Written) is { } unwritten)
+            bool TakeFromExcess(in StoreRecord record)
             {
-                return unwritten;
+                NoteSizes before = excess;
+                excess = excess.Add(record.Kind, -record.Whole.Length);
+                return excess != before;
             }
-
-            StoreSegment trimmed = new(last.First, isPacked: false);
-            _segments[^1] = trimmed;
-            SubtractSums(last);
-            AddRecords(trimmed, kept.Written);
-            Forget();
-
-            // The chunks have new boundaries, so a record may be one chunk further from the end than before.
-            trimmed.FirstChunkNumber = last.FirstChunkNumber + last.Chunks.Length - trimmed.Chunks.Length + 1;
         }
 
         return null;
     }
 
-    private static void CopyWithout(NoteSizes excess, ReadOnlySpan<byte> records, ByteBuffer output)
+    /// <param name="time">Milliseconds since 1970.</param>
+    private void DropNotesBefore(long time)
+    {
+        StoreSegment last = _segments[^1];
+        bool hasOld = false;
+        foreach (ref readonly StoreSegment.Chunk chunk in last.Chunks)
+        {
+            hasOld |= chunk.Summary?.EarliestAt < time;
+        }
+
+        if (last.Count == 0 && hasOld)
+        {
+            WarnOfUntrimmed(DropNotes((in StoreRecord record) => AuxiliaryRecords.ReadEntry(record)?.At < time));
+        }
+    }
+
+    private void WarnOfUntrimmed(string? error)
+    {
+        if (error is not null)
+        {
+            _log.Write(LogLevel.Warn, $"serf: Event store: cannot drop old entries of the history: {error}");
+        }
+    }
+
+    // Replaces the last file, which has no events.
+    private string? DropNotes(NoteTest drops)
+    {
+        // Only after a sync is it certain that the file has all its records.
+        StoreSegment last = _segments[^1];
+        using ByteBuffer content = new();
+        if ((Sync() ?? _directory.Read(last.File, 0, (int)last.Size, content)) is { } unread)
+        {
+            return unread;
+        }
+
+        using ByteBuffer kept = new();
+        CopyWithout(drops, content.Written, kept);
+        if (_directory.Replace(last.File, kept.Written) is { } unwritten)
+        {
+            return unwritten;
+        }
+
+        StoreSegment trimmed = new(last.First, isPacked: false);
+        _segments[^1] = trimmed;
+        SubtractSums(last);
+        AddRecords(trimmed, kept.Written);
+        Forget();
+
+        // The chunks have new boundaries, so a record may be one chunk further from the end than before.
+        trimmed.FirstChunkNumber = last.FirstChunkNumber + last.Chunks.Length - trimmed.Chunks.Length + 1;
+        return null;
+    }
+
+    private static void CopyWithout(NoteTest drops, ReadOnlySpan<byte> records, ByteBuffer output)
     {
         bool isDropped = false;
         while (StoreSalvage.TryFind(ref records, out StoreRecord record))
@@ -83,9 +125,7 @@ internal sealed partial class EventStore
             // These two kinds belong to the record before them.
             if (record.Kind is not (StoreRecord.SenderKind or StoreRecord.CopyKind))
             {
-                NoteSizes rest = excess.Add(record.Kind, -record.Whole.Length);
-                isDropped = rest != excess;
-                excess = rest;
+                isDropped = drops(record);
             }
 
             if (!isDropped)

@@ -90,6 +90,22 @@ internal sealed partial class EventStore
         return WriteOutput();
     }
 
+    /// <summary>Stores events that this node must not deliver, unless it has them already.</summary>
+    internal void KeepForPeers(List<UserEvent> events)
+    {
+        _output.Clear();
+        foreach (UserEvent userEvent in events)
+        {
+            if (IsInRange(userEvent) && _known.TryAdd(userEvent.Id))
+            {
+                WriteForPeers(userEvent, userEvent.AcceptedAt);
+            }
+        }
+
+        // If this fails, the node fetches them again.
+        _ = WriteOutput();
+    }
+
     private void WriteRenamed(UserEvent stored, UserEvent sent)
     {
         RecordContent.Write(StoreRecord.WithdrawnKind, stored.Id, _output);

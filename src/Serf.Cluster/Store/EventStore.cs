@@ -35,6 +35,7 @@ internal sealed partial class EventStore
     private readonly ulong[] _lastKeys = new ulong[Limits.PeerEventTimeCount];
 
     private readonly AgeRetention _ages;
+    private readonly AgeCutoff _cutoff;
     private readonly StoreIndex _index;
     private readonly StoreRepair _repair;
     private bool _isSynced;
@@ -66,6 +67,7 @@ internal sealed partial class EventStore
 
         Sums.DropBefore(BlockChecksums.BlockOf(head.Floor));
         _ages = new AgeRetention(options.AgeMax, End);
+        _cutoff = new AgeCutoff(options.AgeMax, _ages.Timeout);
 
         // An agent that was killed may have left events that are not synced yet.
         _isSynced = segments[^1].Size == 0;
@@ -137,7 +139,7 @@ internal sealed partial class EventStore
     /// </summary>
     /// <param name="now">Milliseconds since 1970.</param>
     /// <param name="areNew">The events are from <see cref="SelectNew"/>.</param>
-    /// <remarks>If an event <see cref="NeedsSync"/>, the events are synced too.</remarks>
+    /// <remarks>If one of them is of this node, the events are synced too.</remarks>
     /// <returns>Null, or the reason why they were not written. None of them has a position then.</returns>
     public string? Append(ReadOnlySpan<UserEvent> events, long now, bool areNew = false)
     {
@@ -146,7 +148,7 @@ internal sealed partial class EventStore
         bool syncs = false;
         foreach (UserEvent userEvent in events)
         {
-            syncs |= NeedsSync(userEvent);
+            syncs |= userEvent.IsOwn;
             if (!areNew && !IsInRange(userEvent))
             {
                 continue;
@@ -158,6 +160,12 @@ internal sealed partial class EventStore
             }
         }
 
+        ulong first = End;
+        if (position > first && _ages.IsSpanOver(_segments[^1], now))
+        {
+            FinishSegment();
+        }
+
         string? error = WriteOutput(syncs);
         if (error is not null)
         {
@@ -165,6 +173,11 @@ internal sealed partial class EventStore
             {
                 userEvent.Position = NoPosition;
             }
+        }
+        else if (_segments[^1].First == first)
+        {
+            // The stamps of fetched events are older, so each batch of a catch-up would begin a file.
+            _segments[^1].OldestAt = now;
         }
 
         RememberKeys(events);
@@ -278,7 +291,7 @@ internal sealed partial class EventStore
         using ByteBuffer records = new();
         int start = output.Length;
         int count = 0;
-        from = Math.Max(from, Floor);
+        from = Math.Max(from, Math.Max(Floor, ExpiredBefore));
         int index = Sums.IndexFrom(BlockChecksums.BlockOf(from));
         while (index < Sums.Count)
         {
@@ -514,16 +527,7 @@ internal sealed partial class EventStore
 
         if (IsFinished(_segments[^1]))
         {
-            if (Sync() is { } reason)
-            {
-                // Accept events anyway. Only a power failure could lose the events of this file.
-                _log.Write(LogLevel.Err, $"serf: Event store: {reason}");
-            }
-
-            _head.FinishedEnd = TimeMax + 1;
-            _ = WriteHead();
-            BeginSegment();
-            _hasFinished = true;
+            FinishSegment();
         }
 
         StoreSegment last = _segments[^1];
@@ -545,6 +549,7 @@ internal sealed partial class EventStore
         AddRecords(last, _output.Written[end..]);
         _known.EndBatch();
         _index.Write(last.First);
+        Fallback?.Record(new UnsavedProgress(TimeMax, End));
         return null;
     }
 

@@ -20,6 +20,10 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
     // The files that differ from those on the disk. Null stands for a removed one.
     private readonly SortedDictionary<string, ByteBuffer?> _changed = new(StringComparer.Ordinal);
     private bool _isReported;
+    private UnsavedProgress _progress;
+
+    // What the disk has of that progress; null for nothing.
+    private UnsavedProgress? _marked = UnsavedProgress.Find(disk);
 
     public IStoreDirectory Disk => disk;
 
@@ -31,6 +35,9 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
 
     /// <summary>Replacing a file is put off, so that the start of the agent waits for no sync.</summary>
     public bool IsOpening { get; set; }
+
+    /// <summary>No handler starts for later events, so they are no progress.</summary>
+    public bool HasEnded { get; set; }
 
     public string PathOf(string file) => disk.PathOf(file);
 
@@ -124,11 +131,16 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
         if (IsWritable())
         {
             disk.Remove(file);
+            if (file == _marked?.File)
+            {
+                _marked = null;
+            }
+
             return;
         }
 
-        // The marker stays until Save has written all changes.
-        if (file == MarkerFile)
+        // The markers stay until Save has written all changes.
+        if (file.StartsWith(MarkerFile, StringComparison.Ordinal))
         {
             return;
         }
@@ -153,7 +165,45 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
         else if (WriteChanged() is null)
         {
             disk.Remove(MarkerFile);
+            Unmark();
             Error = null;
+        }
+    }
+
+    /// <summary>Call this before the events so far are delivered.</summary>
+    public void Record(UnsavedProgress progress)
+    {
+        if (!HasEnded)
+        {
+            _progress = progress;
+            Mark(progress);
+        }
+    }
+
+    private void Mark(UnsavedProgress progress)
+    {
+        if (Error is null || _marked == progress)
+        {
+            return;
+        }
+
+        if ((_marked is { } marked ? disk.Move(marked.File, progress.File) : disk.Append(progress.File, [])) is null)
+        {
+            _marked = progress;
+        }
+        else
+        {
+            // Without a progress, the next agent skips too much rather than too little.
+            Unmark();
+        }
+    }
+
+    private void Unmark()
+    {
+        if (_marked is { } marked)
+        {
+            disk.Remove(marked.File);
+            _marked = null;
         }
     }
 
@@ -189,6 +239,7 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
 
         Error = error;
         _ = disk.Append(MarkerFile, []);
+        Mark(_marked ?? _progress);
 
         // A disk that is nearly full fails and recovers all the time.
         if (!_isReported)

@@ -17,9 +17,6 @@ internal sealed record StoreOptions
     /// </summary>
     public bool IsDefault { get; init; }
 
-    /// <summary>A fingerprint of the machine and the port, by which a default store notices a copy.</summary>
-    public ulong Machine { get; init; }
-
     /// <summary>The size limit on disk. Beyond it, the oldest events are dropped.</summary>
     public long SizeMax { get; init; } = SizeDefault;
 

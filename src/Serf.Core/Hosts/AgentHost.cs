@@ -71,6 +71,7 @@ internal abstract class AgentHost : NodeHost, IOnceHost, IHandlerLinkHost
         }
 
         Store.Events.Synced = Handlers.OnStoreSynced;
+        Store.Events.Dropped = start => Handlers.Do(scheduler => scheduler.OnStoreDropped(start));
         Store.Events.FirstNeeded = () => Handlers.FirstNeeded;
         if (state.Records is { } records)
         {

@@ -61,8 +61,6 @@ internal class ClientApi(AgentHost host) : IClientAgent
 
     string? IClientHost.NotReadyReason => host.Joins.NotReadyReason;
 
-    bool IClientAgent.KeepsReplyOrder => _node.HasDefaultStore;
-
     // With a default store, events are handled whatever the disk does.
     string? IClientAgent.UnhealthyReason => ServiceReason(host)
         ?? (_node.HasDefaultStore ? null : _node.Health.OwnDiskError) ?? host.Joins.IsolationReason;
@@ -392,6 +390,13 @@ internal class ClientApi(AgentHost host) : IClientAgent
 
     private void Send(EventRequest request, Action<EventReceipt, EventRejection?> onCompleted)
     {
+        if (request.IsPaced && FindOverrun(request.Name) is { } events)
+        {
+            string text = $"event queue is full: the handler for {events} is too far behind. See 'serf handlers'";
+            onCompleted(default, new EventRejection(EventRejectionKind.Overload, text));
+            return;
+        }
+
         OpenEventCount++;
         _node.Send(
             request.Order,
@@ -402,6 +407,35 @@ internal class ClientApi(AgentHost host) : IClientAgent
                 onCompleted(receipt, rejection);
             },
             host.Now);
+    }
+
+    /// <returns>The filters of a handler for the name whose events the store may soon drop; null for none.</returns>
+    private string? FindOverrun(ByteString wireName)
+    {
+        if (host.Handlers.FirstNeeded >= _node.SafeFrom)
+        {
+            return null;
+        }
+
+        // A handler of another name may be the sender, and would wait for itself.
+        UserEvent sent = new(0, wireName, null, coalesce: false);
+        foreach (HandlerState handler in host.Handlers.List())
+        {
+            if (handler.Needs is not { } needs || needs.From >= _node.SafeFrom)
+            {
+                continue;
+            }
+
+            foreach (EventFilter filter in needs.Filters)
+            {
+                if (filter.Names(sent))
+                {
+                    return handler.Events;
+                }
+            }
+        }
+
+        return null;
     }
 
     private void RecordRejection(EventRejection? rejection)

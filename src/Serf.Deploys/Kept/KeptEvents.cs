@@ -27,7 +27,6 @@ internal sealed class KeptEvents : NodePart
     private Action<byte[], Action<string?, Instant>>? _write;
     private bool _isSaving;
     private string? _saveError;
-    private List<UserEvent> _loaded = [];
 
     // The events whose senders wait for the disk: those of the write in progress, and those of the next one.
     private List<EventId> _saving = [];
@@ -73,6 +72,9 @@ internal sealed class KeptEvents : NodePart
     /// <summary>Runs when <see cref="IsSaved"/> or <see cref="RefusalOf"/> may have changed for an event.</summary>
     public Action<EventId, Instant>? OnSaved { get; set; }
 
+    /// <summary>Earlier agents have left deploys or kept events in the table.</summary>
+    public bool HadEntries { get; private set; }
+
     public override Instant Deadline => _isSaving ? Instant.Never : DueAt;
 
     /// <summary>Call this once, before the start, and before any handler can run.</summary>
@@ -82,7 +84,7 @@ internal sealed class KeptEvents : NodePart
         StateFile file = new(directory, KeptTable.FileName, KeptTable.Format);
         FileContent content = file.Open(Node.Log);
         Table.Load(content.Body);
-        _loaded = Node.HasDefaultStore ? Table.Steps() : [];
+        HadEntries = Table.Entries.Count > 0;
         _host = host;
         _write = (body, onCompleted) => disk(() => file.Replace(body), onCompleted);
         if (content.IsDamaged)
@@ -95,16 +97,6 @@ internal sealed class KeptEvents : NodePart
             Exchange.Compare(now);
             Requests.Update();
             Copies.Wake(now);
-        }
-    }
-
-    /// <summary>Forgets the names whose latest record is from before this start, and from another cluster.</summary>
-    public void ForgetEarlierAgents(Instant now)
-    {
-        if (Table.Entries.RemoveAll(entry => entry.Latest is not { } latest || _loaded.Contains(latest)) > 0)
-        {
-            Save(now);
-            Requests.Update();
         }
     }
 

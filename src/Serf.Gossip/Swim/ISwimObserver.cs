@@ -42,6 +42,10 @@ internal interface ISwimObserver
     string? RejectMerge(
         ReadOnlySpan<byte> name, in NodeAddress address, ReadOnlySpan<byte> meta, MemberState state) => null;
 
+    /// <summary>Judges a peer's whole state of the layer above, before any member is merged.</summary>
+    /// <inheritdoc cref="RejectMerge" path="/returns"/>
+    string? RejectState(ReadOnlySpan<byte> state) => null;
+
     /// <summary>A user message has come in a packet or stream.</summary>
     void UserMessage(ReadOnlySpan<byte> message, Instant now);
 

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Store;
 using Serf.Primitives;
@@ -444,7 +443,7 @@ internal sealed class JobClassifier(
     /// <returns>Why this node does not send another event of that name; null if it does.</returns>
     public EventRejection? RejectionOf(ReadOnlySpan<byte> wireName)
     {
-        string? error = table.Journal?.Error ?? node.Options.StoreError;
+        string? error = table.Journal?.Error;
         if (table.TakenRoom < registry.SendingRoom && error is null)
         {
             return null;
@@ -452,20 +451,18 @@ internal sealed class JobClassifier(
 
         UserEvent sent = new(0, ByteString.Copy(wireName), null, coalesce: false);
         ByteString name = sent.Name;
-        JobQueue? queue = table.Find(name) is { IsDeclared: true } declared ? declared : null;
-        if (!CanBeJob(sent) || (queue is null && !node.Options.UnservedQueues.Contains(name)))
+        if (!CanBeJob(sent) || table.Find(name) is not { IsDeclared: true } queue)
         {
             return null;
         }
 
         // Only a configured store promises that this node's own disk has each job that it sends.
-        bool isConfigured = table.Journal is not null && !node.HasDefaultStore;
-        if (error is not null && (isConfigured || !node.Observer.HasOtherWorkingStore))
+        if (error is not null && (!node.HasDefaultStore || !node.Observer.HasOtherWorkingStore))
         {
             return new EventRejection(EventRejectionKind.Unwritten, error);
         }
 
-        if (queue is null || table.HasRoomFor(queue, registry.SendingRoom, sent.IsDelayed))
+        if (table.HasRoomFor(queue, registry.SendingRoom, sent.IsDelayed))
         {
             return null;
         }

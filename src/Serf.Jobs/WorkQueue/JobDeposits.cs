@@ -50,12 +50,7 @@ internal sealed class JobDeposits(
             _lastSent = new UserEvent(0, ByteString.Copy(wireName), null, coalesce: false);
         }
 
-        if (Node.Queues.IsJob(_lastSent))
-        {
-            return true;
-        }
-
-        return JobClassifier.CanBeJob(_lastSent) && Node.Options.UnservedQueues.Contains(_lastSent.Name);
+        return Node.Queues.IsJob(_lastSent);
     }
 
     /// <returns>Why the job is not sent, because no member would confirm it; null if it may be.</returns>

@@ -34,11 +34,15 @@ internal sealed class JobJournal(
     private static readonly TimeSpan _syncInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _retryInterval = TimeSpan.FromSeconds(5);
 
+    // The payload of a job that has ended stays in the file for this long at most.
+    private static readonly TimeSpan _compactionInterval = TimeSpan.FromHours(1);
+
     private readonly ByteBuffer _records = new();
 
     // Unwritten records before those. One array for a burst would be large garbage, which causes full collections.
     private readonly List<ByteBuffer> _pieces = [];
     private Instant _dirtyAt = Instant.Never;
+    private Instant _compactAt = Instant.Never;
     private Instant _lastAt;
     private bool _isFlushQueued;
     private bool _needsSync;
@@ -54,7 +58,7 @@ internal sealed class JobJournal(
     /// <summary>Why the last write has failed; null if it has not.</summary>
     public string? Error { get; private set; }
 
-    public override Instant Deadline => _dirtyAt;
+    public override Instant Deadline => Instant.Min(_dirtyAt, _compactAt);
 
     /// <summary>About the bytes that a compacted file needs.</summary>
     private long NeededSize => table.JobSize + table.CopySize + (sizeof(ulong) * table.Completions.Count)
@@ -147,8 +151,21 @@ internal sealed class JobJournal(
     {
         _lastAt = now;
         _dirtyAt = Instant.Never;
+        if (_compactAt <= now)
+        {
+            _compactAt = Instant.Never;
+            FileSize = null;
+        }
+        else
+        {
+            CompactLater(now);
+        }
+
         Save(onCompleted: null);
     }
+
+    /// <summary>The file may have the payloads of jobs that have ended, or of copies that have expired.</summary>
+    public void CompactLater(Instant now) => _compactAt = Instant.Min(_compactAt, now + _compactionInterval);
 
     private static void Write(JobQueue queue, ByteBuffer output)
     {

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Store;
@@ -75,6 +76,21 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, Unhandl
         }
 
         return isAhead || lacksCompletions || isMigrated ? null : size;
+    }
+
+    /// <summary>After <see cref="Read()"/>: the jobs in the table, and those that only the store has so far.</summary>
+    public int CountJobs()
+    {
+        int count = table.Queues.Sum(static queue => queue.Count);
+        List<UserEvent> events = [];
+        for (ulong position = Progress.Position; position < store.End;)
+        {
+            store.Read(ref position, events);
+            count += events.Count(one => one.Origin.Class == EventClass.Job && table.Find(one.Id) is null
+                && !table.Completions.Contains(one.Id));
+        }
+
+        return count;
     }
 
     /// <returns>Whether the file has the events in the form of a release before 1.20.</returns>

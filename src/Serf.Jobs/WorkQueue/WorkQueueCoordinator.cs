@@ -13,7 +13,6 @@ using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Jobs.Handlers;
 using Serf.Primitives;
-using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
 using Serf.Wire.Messages;
 
@@ -65,6 +64,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue, IQueueDirecto
     // The end of the event store at the start, and whether an earlier release has used the store last.
     private readonly ulong _storeEnd;
     private readonly bool _isUpgraded;
+    private readonly int _loadedJobCount;
     private readonly bool _hadQueues;
     private readonly bool _wasDamaged;
     private readonly List<JobQueue> _earlierQueues = [];
@@ -97,6 +97,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue, IQueueDirecto
             long? size = reader.Read();
             _table.Journal = new JobJournal(node, stored.Writer, _table, reader.Progress) { FileSize = size };
             _storeEnd = store.End;
+            _loadedJobCount = reader.CountJobs();
             _isUpgraded = reader.IsMissing && store.HasPast;
             _hadQueues = _table.HasQueues;
             _earlierQueues.AddRange(_table.Queues);
@@ -272,6 +273,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue, IQueueDirecto
         }
 
         OnStoreSeen(now);
+        _table.Journal!.CompactLater(now);
         _staleIds.ForEach(stale => Retime(stale.Stored, stale.Sent, now));
         _staleIds.Clear();
         Conditions.OnStarted(now);
@@ -293,29 +295,15 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue, IQueueDirecto
         }
     }
 
+    /// <summary>The jobs of earlier agents that have not ended, including delayed and failed ones.</summary>
+    public int CountEarlierJobs() => _scanner is { HasReadPast: true }
+        ? _table.Queues.Sum(queue => queue.All.Count(job => !job.Event.IsStored || job.Event.Position < _storeEnd))
+        : _loadedJobCount;
+
     /// <inheritdoc cref="IPartObserver.OnClusterChanged"/>
     public void ForgetEarlierAgents(ulong time, Instant now)
     {
         _scanner!.FirstPosition = _storeEnd;
-        foreach (JobQueue queue in _table.Queues)
-        {
-            List<Job> jobs = [.. queue.All.Where(job => !job.Event.IsStored || job.Event.Position < _storeEnd)];
-            foreach (Job job in jobs)
-            {
-                Grantor.End(job.Id);
-                _table.Unlink(job);
-                OnEnded(job, now);
-            }
-
-            if (jobs.Count > 0)
-            {
-                Node.Log.Write(
-                    LogLevel.Warn,
-                    $"serf: Work queue: {jobs.Count} jobs of '{queue.Name}' are dropped, because they are not from "
-                    + "this cluster. Set event_store to keep jobs wherever the node goes");
-            }
-        }
-
         _table.ForgetPast(_earlierQueues, _storeEnd, time);
         _registry.OnChanged(now, isForced: true);
     }

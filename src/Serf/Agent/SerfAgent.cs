@@ -94,13 +94,8 @@ internal sealed class SerfAgent
         Keyring? keyring = Validate(options, serfOptions, keys);
         ClusterFile.ThrowIfForeign(ClusterFile.PathOf(options.Config), options.Get(Settings.KeyringFile));
         _snapshot = AgentSnapshot.Open(options, log, metrics);
-        _store = AgentStore.Open(options, network.Bind.Port, log, log.Console.Output, out string? storeError);
-        if (storeError is not null)
-        {
-            serfOptions = serfOptions with { StoreError = storeError, UnservedQueues = options.QueueNames };
-            options = options.WithoutStore(warning => log.Write(LogLevel.Warn, "agent: " + warning));
-        }
-
+        _store = AgentStore.Open(options, log, log.Console.Output, out string? storeError);
+        LeftStores.Report(options.Config, log);
         _options = options;
 
         // Without a store, handlers wait for no file but the signatures.
@@ -144,7 +139,7 @@ internal sealed class SerfAgent
         WatchInviter();
         AgentStats stats = new(options, _node, _effects, Handlers, LiveSettings, HasStore);
         _api = new ProgramApi(options, _host, _tags, LiveSettings, ReloadRequests, stats, log);
-        new AgentFaults(_host, LiveSettings, metrics).Start();
+        new AgentFaults(_host, LiveSettings, metrics, storeError).Start();
         OpenInvites(keyring);
         MemberFile.Open(options.Config, _node, files, NewDiskRunner("members"));
     }
@@ -156,12 +151,6 @@ internal sealed class SerfAgent
 
     /// <summary>Whether an event store keeps user events, including those that wait for a handler.</summary>
     public bool HasStore => _store is not null;
-
-    /// <summary>A setting names the store. Otherwise the handlers may not be written for one.</summary>
-    public bool HasConfiguredStore => _options.Config.ConfiguredStore.Length > 0;
-
-    /// <summary>The default store could not be opened.</summary>
-    public bool HasLostStore => _node.Options.StoreError is not null;
 
     public HandlerRunner Handlers => _host.Handlers;
 
@@ -312,6 +301,9 @@ internal sealed class SerfAgent
     /// <inheritdoc cref="GracefulLeave.FinishWork" path="/param"/>
     public void FinishJobs(TimeSpan limit, Instant end) => _loop.Post(now =>
         _host.Leave.FinishWork(limit, end, _ => _notices.Post(new AgentNotice(AgentNoticeKind.JobsFinished)), now));
+
+    /// <inheritdoc cref="HandlerRunner.LeaveStored" path="/summary"/>
+    public void LeaveStored() => Handlers.LeaveStored(() => _store?.Run(_store.Events.EndProgress));
 
     /// <summary>Looks at the commands that delay the end of the agent. A notice names them.</summary>
     public void ReviewCommands()
@@ -537,8 +529,9 @@ internal sealed class SerfAgent
             _store is null ? "" : path + "/output", id => _loop.Post(now => host.Node.OnOutput(id, now)));
         if (_store is not null)
         {
-            handlers.UseStore(_store.Checkpoints, _store.Events.Options.IsDefault);
+            handlers.UseStore(_store.Checkpoints);
             handlers.Commands.UseDirectory(path + "/commands", _options.Get(Settings.NodeName), callbacks.Interrupted);
+            _store.Events.Aged += handlers.RemoveOutputsBefore;
         }
 
         return handlers;

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using System.Linq;
+using System.Threading;
 using Serf.Blackbox.Harness;
 using Xunit;
 
@@ -73,7 +74,7 @@ public sealed class DefaultStoreTests : BlackboxTest
     }
 
     [Fact]
-    public void A_returning_node_runs_each_missed_item_and_one_of_the_missed_restarts()
+    public void A_returning_node_runs_each_missed_event_in_the_order_of_its_sender()
     {
         Agent sender = Start("a");
         string[] flags = ["-join=" + sender.Gossip, "-event-handler=user=" + Recorder("runs")];
@@ -81,37 +82,34 @@ public sealed class DefaultStoreTests : BlackboxTest
         sender.Run("event", "-coalesce=false", "item", "0");
         AwaitRecorded("runs", 1);
         Stop(worker);
-        for (int number = 1; number <= 5; number++)
-        {
-            sender.Run("event", "-coalesce=false", "item", $"{number}");
-            sender.Run("event", "restart", $"{number}");
-        }
+        sender.Run("event", "purge", "1");
+        sender.Run("event", "purge", "2");
+        sender.Run("event", "deploy", "3");
+        sender.Run("event", "-coalesce=false", "migrate", "4");
 
         Restart(worker, flags);
-        AwaitRecorded("runs", 7);
-        sender.Run("event", "-coalesce=false", "item", "6");
 
-        AwaitRecorded("runs", 8);
-        Assert.Equal(["0", "1", "2", "3", "4", "5", "6"], PayloadsOf("item"));
-        Assert.Equal(["5"], PayloadsOf("restart"));
+        Assert.Equal(["0", "1", "2", "3", "4"], AwaitRecorded("runs", 5).Select(static run => run.Split('|')[3]));
     }
 
     [Fact]
-    public void Missed_events_that_are_merged_run_in_the_order_of_the_last_of_each_name()
+    public void A_stop_waits_for_the_running_handler_and_each_waiting_event_runs_after_the_start()
     {
-        Agent sender = Start("a");
-        string[] flags = ["-join=" + sender.Gossip, "-event-handler=user=" + Recorder("runs")];
-        Agent worker = Start("b", flags);
-        sender.Run("event", "-coalesce=false", "item", "0");
+        string handler = $"-event-handler=user={Recorder("runs")}; [ $SERF_USER_EVENT != apply ] || {{ sleep 6; touch {PathOf("done")}; }}";
+        Agent agent = Start("a", handler);
+        agent.Run("event", "-coalesce=false", "apply");
         AwaitRecorded("runs", 1);
-        Stop(worker);
-        sender.Run("event", "stop", "1");
-        sender.Run("event", "start", "2");
-        sender.Run("event", "stop", "3");
+        agent.Run("event", "purge", "1");
+        Thread.Sleep(TimeSpan.FromSeconds(1.5));
+        agent.Run("event", "purge", "2");
 
-        Restart(worker, flags);
+        agent.Process.Send(Signal.Terminate);
+        agent.Process.WaitForExit();
 
-        Assert.Equal(["0", "2", "3"], AwaitRecorded("runs", 3).Select(static run => run.Split('|')[3]));
+        Assert.True(File.Exists(PathOf("done")));
+        Restart(agent, handler);
+        AwaitRecorded("runs", 3);
+        Assert.Equal(["1", "2"], PayloadsOf("purge"));
     }
 
     [Fact]
@@ -133,66 +131,11 @@ public sealed class DefaultStoreTests : BlackboxTest
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void Nothing_from_before_a_restart_runs_on_another_cluster(bool hadPeer)
-    {
-        Agent trial = Start("b");
-        if (hadPeer)
-        {
-            Start("old", "-join=" + trial.Gossip);
-        }
-
-        trial.Run("queue", "-create", "mail");
-        trial.Run("event", "mail", "trial");
-        trial.Run("event", "-coalesce=false", "wipe", "trial");
-        Stop(trial);
-        Agent server = Start("a", "-event-handler=user:wipe=" + Recorder("runs"), "-event-handler=one:mail=" + Recorder("jobs"));
-
-        Agent moved = Restart(trial, "-join=" + server.Gossip, "-event-handler=user:note=" + Recorder("notes"));
-        moved.Process.WaitForOutput("1 jobs of 'mail' are dropped");
-        moved.Run("event", "-coalesce=false", "wipe", "real");
-        moved.Run("event", "mail", "real");
-        AwaitRecorded("jobs", 1);
-        server.Run("event", "-coalesce=false", "note");
-
-        AwaitRecorded("notes", 1);
-        Assert.EndsWith("|real", Assert.Single(AwaitRecorded("runs", 1)), StringComparison.Ordinal);
-        Assert.EndsWith("|real", Assert.Single(Recorded("jobs")), StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_cluster_that_remembers_the_name_gets_nothing_from_a_visit_to_another(bool meetsNoStoreFirst)
-    {
-        Agent server = Start("a", "-event-handler=user:wipe=" + Recorder("runs"), "-event-handler=one:mail=" + Recorder("jobs"));
-        Agent entrance = meetsNoStoreFirst ? Start("plain", "-event-store=off", "-join=" + server.Gossip) : server;
-        Agent laptop = Start("laptop", "-join=" + entrance.Gossip);
-        laptop.Run("event", "-wait", "-coalesce=false", "wipe", "before");
-        Stop(laptop);
-        Agent staging = Start("staging");
-        laptop = Restart(laptop, "-join=" + staging.Gossip);
-        laptop.Run("queue", "-create", "mail");
-        laptop.Run("event", "mail", "trial");
-        laptop.Run("event", "-coalesce=false", "wipe", "trial");
-        Stop(laptop);
-
-        laptop = Restart(laptop, "-join=" + entrance.Gossip);
-        laptop.Process.WaitForOutput("1 jobs of 'mail' are dropped");
-        laptop.Run("event", "-coalesce=false", "wipe", "real");
-        laptop.Run("event", "mail", "real");
-
-        Assert.EndsWith("|real", Assert.Single(AwaitRecorded("jobs", 1)), StringComparison.Ordinal);
-        AwaitRecorded("runs", 2);
-        Assert.Equal(["before", "real"], PayloadsOf("wipe"));
-    }
-
-    [Theory]
-    [InlineData(true, false)]
-    [InlineData(false, true)]
-    [InlineData(false, false)]
-    public void A_join_fails_if_its_replay_in_another_cluster_would_be_short(bool hasStore, bool hasMemberWithStore)
+    [InlineData(true, false, 3)]
+    [InlineData(true, true, 2)]
+    [InlineData(false, true, 2)]
+    [InlineData(false, false, 2)]
+    public void A_join_fails_if_its_replay_in_another_cluster_would_be_short(bool hasStore, bool hasMemberWithStore, int time)
     {
         Agent laptop = Start("laptop", "-join=" + Start("staging").Gossip);
         laptop.Run("event", "-coalesce=false", "item", "trial");
@@ -210,7 +153,7 @@ public sealed class DefaultStoreTests : BlackboxTest
         CliResult join = laptop.Cli("join", "-replay", server.Gossip);
 
         Assert.Equal(1, join.ExitCode);
-        Assert.Contains("cannot replay the events before Lamport time 2,", join.Error, StringComparison.Ordinal);
+        Assert.Contains($"cannot replay the events before Lamport time {time},", join.Error, StringComparison.Ordinal);
         Assert.Equal(join.Error, laptop.Cli("join", "-replay", server.Gossip).Error);
         Stop(laptop);
         Restart(laptop, "-replay", "-event-handler=user=" + Recorder("runs")).Run("join", "-replay", server.Gossip);
@@ -323,27 +266,6 @@ public sealed class DefaultStoreTests : BlackboxTest
     }
 
     [Fact]
-    public void A_join_by_hand_takes_no_job_along_from_the_cluster_of_the_configured_address()
-    {
-        Agent staging = Start("staging");
-        string configured = "-retry-join=" + staging.Gossip;
-        Agent laptop = Start("laptop", configured);
-        laptop.AwaitStatuses("laptop=alive staging=alive");
-        laptop.Run("queue", "-create", "mail");
-        laptop.Run("event", "mail", "trial");
-        Stop(laptop);
-        Stop(staging);
-        Agent server = Start("a", "-event-handler=one:mail=" + Recorder("jobs"));
-
-        laptop = Restart(laptop, configured);
-        laptop.Run("join", server.Gossip);
-        laptop.Process.WaitForOutput("1 jobs of 'mail' are dropped");
-        server.Run("event", "mail", "real");
-
-        Assert.EndsWith("|real", Assert.Single(AwaitRecorded("jobs", 1)), StringComparison.Ordinal);
-    }
-
-    [Fact]
     public void A_member_that_returns_to_new_members_through_one_without_a_store_keeps_its_jobs()
     {
         Agent old = Start("old");
@@ -403,10 +325,8 @@ public sealed class DefaultStoreTests : BlackboxTest
         Assert.Equal(expected, string.Join(' ', PayloadsOf("item")));
     }
 
-    [Theory]
-    [InlineData(Agent.GossipPort, "hang waiting next")]
-    [InlineData(Agent.GossipPort + 1, "hang next")]
-    public void After_a_restart_a_hung_script_blocks_nothing_and_another_port_drops_the_waiting_events(int port, string expected)
+    [Fact]
+    public void A_hung_script_delays_the_stop_for_a_limited_time_and_the_next_agent_waits_for_it()
     {
         string handler = $"-event-handler=user={Recorder("runs")}; while [ $SERF_USER_LTIME = 1 ] && [ -d {Folder} ]; do sleep 0.1; done";
         Agent agent = Start("a", handler);
@@ -415,10 +335,10 @@ public sealed class DefaultStoreTests : BlackboxTest
         AwaitRecorded("runs", 1);
         Stop(agent);
 
-        Restart(agent, handler, $"-bind={agent.Address}:{port}").Run("event", "-coalesce=false", "item", "next");
+        agent = Restart(agent, handler);
 
-        AwaitRecorded("runs", expected.Split(' ').Length);
-        Assert.Equal(expected, string.Join(' ', PayloadsOf("item")));
+        Eventually.True("it names the script", Eventually.Patience, () => agent.Run("handlers").Contains("of an earlier agent", StringComparison.Ordinal), () => agent.Run("handlers"));
+        Assert.Equal(["hang"], PayloadsOf("item"));
     }
 
     [Fact]
@@ -442,27 +362,12 @@ public sealed class DefaultStoreTests : BlackboxTest
         Assert.Equal(["early", "real"], PayloadsOf("wipe"));
     }
 
-    [Fact]
-    public void The_first_node_of_a_cluster_on_another_port_passes_no_earlier_job_on()
+    [Theory]
+    [InlineData("user", "reboot reboot note")]
+    [InlineData("user,no-repeat", "reboot note")]
+    public void A_run_that_ends_its_agent_is_repeated_once_unless_the_handler_forbids_it(string filter, string expected)
     {
-        Agent seed = Start("a");
-        seed.Run("queue", "-create", "mail");
-        seed.Run("event", "mail", "earlier");
-        Stop(seed);
-        string address = $"{seed.Address}:{Agent.GossipPort + 1}";
-        seed = Restart(seed, "-bind=" + address);
-
-        Agent worker = Start("b", "-join=" + address, "-event-handler=one:mail=" + Recorder("jobs"));
-        seed.Process.WaitForOutput("1 jobs of 'mail' are dropped");
-        worker.Run("event", "mail", "real");
-
-        Assert.EndsWith("|real", Assert.Single(AwaitRecorded("jobs", 1)), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void A_run_that_ends_its_agent_is_not_repeated()
-    {
-        string[] flags = [$"-event-handler=user={Recorder("runs")}; [ $SERF_USER_EVENT != reboot ] || kill -9 $(cat {PathOf("pid")})"];
+        string[] flags = [$"-event-handler={filter}={Recorder("runs")}; [ $SERF_USER_EVENT$SERF_EVENT_ATTEMPT != reboot1 ] || kill -9 $(cat {PathOf("pid")})"];
         Agent agent = Start("a", flags);
         Write("pid", $"{agent.Process.Id}");
         _ = agent.Cli("event", "-coalesce=false", "reboot");
@@ -472,7 +377,7 @@ public sealed class DefaultStoreTests : BlackboxTest
         agent.Process.WaitForOutput("the agent ended during the run");
         agent.Run("event", "-coalesce=false", "note");
 
-        Assert.Equal(["reboot", "note"], AwaitRecorded("runs", 2, TimeSpan.FromSeconds(10)).Select(static run => run.Split('|')[1]));
+        Assert.Equal(expected, string.Join(' ', AwaitRecorded("runs", expected.Split(' ').Length).Select(static run => run.Split('|')[1])));
     }
 
     [Fact]
@@ -499,27 +404,63 @@ public sealed class DefaultStoreTests : BlackboxTest
     }
 
     [Fact]
-    public void Without_a_usable_directory_events_run_and_jobs_are_refused()
+    public void Without_a_usable_directory_events_run_and_every_member_has_the_alarm()
     {
+        Agent other = Start("b");
+        Agent off = Start("c", "-event-store=off", "-join=" + other.Gossip);
         Agent agent = StartWith(
-            "a",
-            new() { [StateHome.Variable] = StateHome.Unusable },
-            "-event-handler=user:note=" + Recorder("runs"),
-            "-event-handler=one:mail=true");
+            "a", new() { [StateHome.Variable] = StateHome.Unusable }, "-join=" + other.Gossip, "-event-handler=user:note=" + Recorder("runs"));
 
         agent.Run("event", "-coalesce=false", "note");
 
         AwaitRecorded("runs", 1);
-        Assert.Equal(1, agent.Cli("event", "mail").ExitCode);
-        Assert.Single(agent.Process.Lines, static line => line.Text.Contains("Running without an event store", StringComparison.Ordinal));
+        Assert.All([agent, other, off], static one => Eventually.True(
+            "the alarm", Eventually.Patience, () => one.Cli("top").Output.Contains("a is running without an event store\n- create /proc/none", StringComparison.Ordinal), () => one.Cli("top").Output));
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void An_agent_for_jobs_or_commands_does_not_start_without_a_usable_directory(bool takesCommands, bool isCheck)
+    {
+        string key = Convert.ToBase64String(Enumerable.Repeat((byte)9, 32).ToArray());
+        string signer = CliResult.Of(Binaries.Ours, "keygen", "-sign", PathOf("anna.key")).Output.Trim();
+        string config = Write("agent.json", takesCommands
+            ? $$"""{"encrypt_key": "{{key}}", "run_signers": ["anna:{{signer}}"]}"""
+            : """{"event_handlers": ["one:mail=true"]}""");
+        string address = NextAddress();
+        string[] arguments = ["agent", $"-check={isCheck}", "-node=a", "-bind=" + address, $"-rpc-addr={address}:{Agent.RpcPort}", "-config-file=" + config];
+
+        CliResult result = CliResult.Of(Binaries.Ours, new Dictionary<string, string> { [StateHome.Variable] = Write("file", "") }, arguments);
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains($"create {PathOf("file")}/serf/stores/a: not a directory", result.Error, StringComparison.Ordinal);
+        Assert.Contains(takesCommands ? "because run_signers needs an event store" : "because one: handlers need an event store", result.Error, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void A_second_agent_of_the_same_name_starts_without_the_store()
+    public void The_check_of_a_worker_creates_no_store_and_passes_while_the_worker_runs()
     {
-        Start("a");
+        string[] check = ["agent", "-check", "-node=a", "-bind=127.0.0.1", "-event-handler=one:mail=true"];
 
-        Start("a").Process.WaitForOutput("is in use by another agent");
+        Assert.Equal(0, CliResult.Of(Binaries.Ours, check).ExitCode);
+        Assert.Empty(Directory.GetFileSystemEntries(StateHome.Current));
+        Start("a", check[^1]);
+        Assert.Equal(0, CliResult.Of(Binaries.Ours, check).ExitCode);
+    }
+
+    [Fact]
+    public void A_writable_home_of_another_owner_is_used()
+    {
+        Require.Superuser();
+        File.SetUnixFileMode(StateHome.Current, (UnixFileMode)0b111_111_111);
+        TestUser.Begin(Folder);
+
+        Agent agent = StartWith("a", new() { [StateHome.Variable] = "", ["HOME"] = StateHome.Current });
+
+        agent.Process.WaitForOutput($"Storing events in {StateHome.Current}/.local/state/serf/stores/a");
     }
 
     [Fact]

@@ -116,6 +116,13 @@ public sealed class SnapshotTests : MixedTest
         other.Run("event", "-coalesce=false", "heard");
         Assert.Equal("user|heard|2|", Assert.Single(AwaitRecorded("events", 1)));
         AwaitText(snapshot, "event-clock: 2\n");
+
+        // A run whose end the agent has not seen would be repeated.
+        Eventually.True(
+            "the run has ended",
+            Eventually.Patience,
+            () => first.Run("handlers").TrimEnd().EndsWith(" ok", StringComparison.Ordinal),
+            () => first.Run("handlers"));
         first.Process.Send(signal);
         first.Process.WaitForExit();
         for (int number = 1; number <= 20; number++)

@@ -147,9 +147,8 @@ public sealed class LeaveTests : BlackboxTest
     [InlineData(Signal.Terminate)]
     public void An_event_that_may_still_be_merged_with_others_is_handled_before_the_end(Signal signal)
     {
-        // Without a leave, a store would keep the event for the next start.
-        string[] store = signal == Signal.Interrupt ? [] : ["-event-store=off"];
-        Agent agent = Start("n1", [.. store, $"-event-handler=user={Recorder("handled")}"]);
+        // A store would keep the event for the next start.
+        Agent agent = Start("n1", "-event-store=off", $"-event-handler=user={Recorder("handled")}");
         agent.Process.WaitForOutput("Received event: member-join");
         agent.Run("event", "e");
 

@@ -220,6 +220,78 @@ public class CatchUpTests
     }
 
     [Theory]
+    [InlineData(true, 1)]
+    [InlineData(false, 20)]
+    public void Lost_events_are_counted_if_the_node_first_reaches_itself_or_nobody(bool joinsItself, int seconds)
+    {
+        ClusterWorld world = new(58);
+        MemoryDirectory folder = new();
+        SerfHost AddStore(string name) => world.Add(name, _options with { EventBufferCount = 16 }, _swim,
+            store: new MemoryDirectory { Limits = folder.Limits with { SizeMax = 8 * 1024, SegmentSize = 1024 } });
+        SerfHost[] peers = [AddStore("a"), AddStore("b")];
+        SerfHost node = world.Add("node", _options, _swim, store: folder);
+        peers[0].Join([peers[1], node]);
+        world.Run(6);
+        peers[0].BeginEvent("first", "");
+        world.Run(3);
+        world.Kill(node);
+        for (int number = 0; number < 300; number++)
+        {
+            peers[0].BeginEvent("missed", $"{number}".PadRight(80));
+            world.Run(0.05);
+        }
+
+        world.Run(30);
+        node = world.Add("node", _options, _swim, NodeAddress.FromIPv4(0x0A020001, 7946), store: folder);
+        node.Join(joinsItself ? [node] : []);
+        world.Run(seconds);
+        node.Join([peers[0]]);
+        world.Run(10);
+
+        Assert.InRange(node.CountOf("user missed"), 1, 299);
+        Assert.Equal(300 - node.CountOf("user missed"), (int)node.Serf.LostEventCount);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_sender_that_restarts_and_sends_before_it_rejoins_does_not_overtake_itself(bool isDefault)
+    {
+        ClusterWorld world = new(57);
+        MemoryDirectory NewFolder() => new() { Limits = new() { Node = default, IsDefault = isDefault } };
+        (MemoryDirectory senderFolder, MemoryDirectory folder) = (NewFolder(), NewFolder());
+        SerfHost sender = world.Add("sender", _options, _swim, store: senderFolder);
+        SerfHost node = world.Add("node", _options, _swim, store: folder);
+        SerfHost other = world.Add("other", _options, _swim, store: NewFolder());
+        sender.Join([node, other]);
+        world.Run(6);
+        sender.BeginEvent("item", "0");
+        world.Run(3);
+        world.Net.PacketPasses = (from, to) => from != sender && to != sender;
+        world.Net.StreamPasses = (from, to) => from != sender && to != sender;
+        sender.BeginEvent("item", "1");
+        sender.BeginEvent("item", "2");
+        world.Run(1);
+        world.Kill(sender);
+        for (int number = 0; number < 10; number++)
+        {
+            other.BeginEvent("other", $"{number}");
+        }
+
+        world.Run(3);
+        SerfHost restarted = world.Add("sender", _options, _swim, NodeAddress.FromIPv4(0x0A020001, 7946), store: senderFolder);
+        restarted.BeginEvent("item", "3");
+        world.Run(8);
+        restarted.Join([node]);
+        world.Run(90);
+
+        Assert.Equal(
+            "0123",
+            string.Concat(node.Delivered.OfType<UserEvent>().Where(static one => one.Name.ToString() == "item")
+                .Select(static one => (char)one.Payload![0])));
+    }
+
+    [Theory]
     [InlineData(1)]
     [InlineData(2)]
     public void Each_node_that_returns_counts_once_the_events_that_no_member_has(int count)

@@ -202,7 +202,7 @@ public sealed class CompactionTests
         _ = _store.Tidy(Now, mayCompact: true);
         _folder.Fault = "input/output error";
 
-        _store.Compact(FindFinished(), default);
+        _store.Compact(FindFinished());
 
         Assert.Contains(_lines, static line => line.Contains("cannot compact", StringComparison.Ordinal));
         Assert.Equal(_sent.Count, SimStore.ReadAll(_store).Count);
@@ -264,7 +264,7 @@ public sealed class CompactionTests
         _ = _store.Tidy(Now, mayCompact: true);
         if (_store.IsOverfull)
         {
-            _store.Compact(FindFinished(), default);
+            _store.Compact(FindFinished());
         }
     }
 

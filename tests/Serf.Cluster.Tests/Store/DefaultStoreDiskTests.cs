@@ -1,14 +1,17 @@
+using System;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Repair;
 using Serf.Fixtures;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
+using Serf.Simulation.Stores;
 using Xunit;
 
 namespace Serf.Cluster.Tests.Store;
 
-/// <summary>A default store on a disk that fails, or in a copied machine.</summary>
+/// <summary>A default store on a disk that fails.</summary>
 public sealed class DefaultStoreDiskTests
 {
     private const long Now = 1_800_000_000_000;
@@ -38,6 +41,17 @@ public sealed class DefaultStoreDiskTests
     }
 
     [Fact]
+    public void An_own_event_that_may_be_coalesced_is_synced_before_it_is_confirmed()
+    {
+        UserEvent own = new(1, ByteString.FromText("purge"), null, coalesce: true) { IsOwn = true };
+        Assert.Null(Open().Append([own], Now));
+
+        _disk.LosePower();
+
+        Assert.Equal([1UL], TimesIn(Open()));
+    }
+
+    [Fact]
     public void Only_the_job_of_a_batch_is_refused()
     {
         EventStore store = Open();
@@ -53,7 +67,7 @@ public sealed class DefaultStoreDiskTests
     }
 
     [Fact]
-    public void A_store_that_lacks_events_or_was_copied_is_stale_until_the_node_has_met_its_cluster()
+    public void A_store_that_lacks_an_unknown_number_of_events_is_stale_until_the_node_has_met_its_cluster()
     {
         Assert.Null(Open().Sync());
         Assert.False(Open().IsStale);
@@ -64,19 +78,30 @@ public sealed class DefaultStoreDiskTests
         Assert.Null(Open().Arrive(5));
 
         Assert.False(Open().IsStale);
-        Assert.True(Open(machine: 2).IsStale);
     }
 
     [Fact]
-    public void A_store_that_names_no_machine_is_taken_for_this_one()
+    public void The_next_agent_refuses_only_the_times_that_were_in_memory_also_after_a_start_on_the_full_disk()
     {
-        Assert.Null(Open(machine: 0).Sync());
-
-        EventStore store = Open();
-
-        Assert.False(store.IsStale);
+        MemoryDirectory disk = new();
+        StoreOptions options = new() { Node = ByteString.FromText("web1"), IsDefault = true };
+        EventStore store = StoreLoader.Open(disk, options, new ListLog(_log));
+        Assert.Null(store.Arrive(1));
+        Assert.Null(store.Append([Event(1)], Now));
         Assert.Null(store.Sync());
-        Assert.True(Open(machine: 2).IsDisplaced);
+        disk.Capacity = disk.List().Sum(static file => file.Size);
+        Assert.Null(store.Append([Event(2), Event(3)], Now));
+
+        store = StoreLoader.Open(disk, options, new ListLog(_log));
+        Assert.Equal((4UL, 3UL, false), (store.Since, store.UnsavedEnd, store.IsStale));
+        Assert.Null(store.Append([Event(4)], Now));
+        store.EndProgress();
+        Assert.Null(store.Append([Event(5)], Now));
+        disk.Capacity = long.MaxValue;
+
+        Assert.Equal(5UL, StoreLoader.Open(disk, options, new ListLog(_log)).Since);
+        Assert.DoesNotContain(disk.List(), static file => file.Name.StartsWith("unsaved", StringComparison.Ordinal));
+        Assert.Equal(5UL, StoreLoader.Open(disk, options, new ListLog(_log)).Since);
     }
 
     [Fact]
@@ -102,6 +127,6 @@ public sealed class DefaultStoreDiskTests
         return events.Select(static one => one.LamportTime);
     }
 
-    private EventStore Open(ulong machine = 1) => StoreLoader.Open(
-        _disk, new StoreOptions { Node = ByteString.FromText("web1"), IsDefault = true, Machine = machine }, new ListLog(_log));
+    private EventStore Open() => StoreLoader.Open(
+        _disk, new StoreOptions { Node = ByteString.FromText("web1"), IsDefault = true }, new ListLog(_log));
 }

@@ -65,7 +65,9 @@ public sealed class UnsentEventTests
     {
         _world = new ClusterWorld((ulong)(count + past));
         SerfHost[] others = StartOthers(hasStores, past);
-        SerfHost node = Start();
+
+        // Without join addresses, the events before a restart would be a trial.
+        SerfHost node = Start(expectsPeers: kill == Kill.BeforeTheContact);
         Send(node, "early", count);
         _world.Run(7);
         if (kill == Kill.BeforeTheContact)
@@ -234,12 +236,12 @@ public sealed class UnsentEventTests
     public void Events_from_before_a_change_of_the_name_count_too()
     {
         SerfHost[] others = StartOthers(hasStores: true, past: 100);
-        SerfHost node = Start("localhost");
+        SerfHost node = Start("localhost", expectsPeers: true);
         Send(node, "early", 300);
-        _world.Run(1);
+        _world.Run(6);
         _world.Kill(node);
         _world.Run(1);
-        node = Start();
+        node = Start(expectsPeers: true);
         Send(node, "early", 300, first: 300);
         Meet(node, others, dials: true);
         _world.Run(60);
@@ -298,9 +300,9 @@ public sealed class UnsentEventTests
         return [.. _world.Hosts];
     }
 
-    private SerfHost Start(string name = "x")
+    private SerfHost Start(string name = "x", bool expectsPeers = false)
     {
-        _starts.Add(_world.Add(name, _options, SwimOptions.Lan, _address, store: _folder));
+        _starts.Add(_world.Add(name, _options with { ExpectsPeers = expectsPeers }, SwimOptions.Lan, _address, store: _folder));
         return _starts[^1];
     }
 
@@ -308,7 +310,7 @@ public sealed class UnsentEventTests
     {
         _world.Kill(node);
         _world.Run(pause);
-        return Start();
+        return Start(expectsPeers: node.Serf.Options.ExpectsPeers);
     }
 
     private static void Meet(SerfHost node, SerfHost[] others, bool dials)

@@ -43,7 +43,7 @@ internal sealed class FakeAgent : IClientAgent, ILog
     public string? Refusal { get; set; }
 
     /// <summary>Events end only when a test calls one of <see cref="EventEnds"/>.</summary>
-    public bool KeepsReplyOrder { get; set; }
+    public bool HoldsEvents { get; set; }
 
     public List<Action<string?>> EventEnds { get; } = [];
 
@@ -108,7 +108,7 @@ internal sealed class FakeAgent : IClientAgent, ILog
         string bytes = request.Payload is null ? "nil" : Convert.ToHexString(request.Payload);
         Calls.Add($"event {request.Name} {bytes} {request.Coalesce}");
         Taking?.Invoke();
-        if (KeepsReplyOrder)
+        if (HoldsEvents)
         {
             EventEnds.Add(ended);
             return;

@@ -8,10 +8,10 @@ using Xunit;
 
 namespace Serf.Core.Tests.Rpc;
 
-/// <summary>With a default store, an event is answered before its record, and each request is answered once.</summary>
+/// <summary>With a store, an event is answered before its record, and each request is answered once.</summary>
 public sealed class RpcReplyOrderTests
 {
-    private readonly FakeAgent _agent = new() { KeepsReplyOrder = true };
+    private readonly FakeAgent _agent = new() { HoldsEvents = true };
     private readonly FakeOutput _output = new();
     private readonly RpcSession _session;
 

@@ -17,6 +17,8 @@ public sealed class DelayTimeTests
     [Fact]
     public void Jobs_run_in_the_order_of_their_times_and_hold_up_no_other()
     {
+        // A stall is longer than the slack.
+        _mail.Cluster.World.DisksStall = false;
         _mail.Form();
 
         List<SentJob> jobs = [_mail.Send(30), _mail.Send(0.25), _mail.Send(10), _mail.Send(0)];

@@ -109,6 +109,28 @@ public sealed class UnhandledEventsTests
         Assert.Equal(count, WaitingCount(_host));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_payload_of_an_ended_job_leaves_the_disk_and_that_of_a_waiting_one_stays(bool restarts)
+    {
+        Create(_host);
+        Send("ended-payload");
+        Send("waiting-payload");
+        _world.Run(2);
+        Assert.Null(_host.Serf.Jobs.Queues.Cancel(Listed()[0].Id, _world.Now));
+        _world.Run(2);
+        if (restarts)
+        {
+            Restart(downSeconds: 1);
+        }
+
+        _world.Run(3700);
+
+        Assert.DoesNotContain(_folder.Files.Values, static file => file.AsSpan().IndexOf("ended-payload"u8) >= 0);
+        Assert.Contains(_folder.Files.Values, static file => file.AsSpan().IndexOf("waiting-payload"u8) >= 0);
+    }
+
     [Fact]
     public void Jobs_outlast_the_events_in_the_store()
     {

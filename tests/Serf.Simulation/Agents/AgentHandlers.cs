@@ -43,7 +43,6 @@ internal sealed class AgentHandlers : HandlerCallbacks, IAgentHandlers, IHandler
         _scheduler.StoredEnd = _end;
         _scheduler.Retries = Machine.Retries;
         _scheduler.Gate = agent.Gate;
-        _scheduler.Table.HasDefaultStore = Machine.HasDefaultStore;
         _scheduler.Table.Checkpoints = agent.Store is null ? null : Machine.Checkpoints;
         Processes = new AgentProcesses(agent, _scheduler);
     }

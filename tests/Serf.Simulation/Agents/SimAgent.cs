@@ -299,6 +299,9 @@ internal sealed class SimAgent : IHostClock
     {
         AnnouncedRelease = Machine.AnnouncedRelease,
         ExpectsPeers = _expectsPeers,
+
+        // A machine that has worked alone gets its join addresses at its next start.
+        TakesWorkAlong = true,
         ReconnectTimeout = Machine.ReapTime,
         MissesServers = Machine.MissesServers ?? Machine.ReapTime == new SerfOptions().ReconnectTimeout,
         TombstoneTimeout = Machine.MemoryTime ?? options.TombstoneTimeout,

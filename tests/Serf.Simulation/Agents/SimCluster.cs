@@ -6,6 +6,7 @@ using Serf.Primitives;
 using Serf.Simulation.Nodes;
 using Serf.Simulation.Queries;
 using Serf.Simulation.Reports;
+using Serf.Simulation.Stores;
 using Serf.Swim;
 
 namespace Serf.Simulation.Agents;
@@ -33,6 +34,9 @@ internal sealed class SimCluster(SimWorld world)
     public IEnumerable<SimAgent> Agents => Machines.Select(static machine => machine.Agent).OfType<SimAgent>();
 
     public List<AgentObserver> Observers { get; } = [];
+
+    /// <summary>Null if a machine has a configured store unless its scenario changes that.</summary>
+    public DefaultStores? DefaultStores { get; set; }
 
     /// <summary>Probability that a process cannot be started while the chaos is on.</summary>
     public double FailingStarts { get; set; }
@@ -88,7 +92,8 @@ internal sealed class SimCluster(SimWorld world)
     /// <summary>Adds a machine, which does not start yet.</summary>
     public Machine Add()
     {
-        Machines.Add(new Machine(this, Machines.Count));
+        int slot = Machines.Count;
+        Machines.Add(new Machine(this, slot) { HasDefaultStore = DefaultStores?.Has(slot) == true });
         return Machines[^1];
     }
 

@@ -54,7 +54,7 @@ internal static class NodeExcuses
 
     /// <summary>A node does not wait for an event that the store it fetches from has dropped.</summary>
     public static readonly Excuse OutOfOrderAfterDrop = new(
-        nameof(OutOfOrderAfterDrop), Handlers, "drops its oldest events when it is full", Arrivals, 0.002);
+        nameof(OutOfOrderAfterDrop), Handlers, "drops its oldest events", Arrivals, 0.002);
 
     public static readonly Excuse MissingBeforeMeeting = new(
         nameof(MissingBeforeMeeting), Handlers, "A new node handles only the events that are sent after it joins",
@@ -62,7 +62,7 @@ internal static class NodeExcuses
 
     /// <summary>A store has dropped events of that time. Its world has no jobs, which give way first.</summary>
     public static readonly Excuse MissingBelowFloor = new(
-        nameof(MissingBelowFloor), Handlers, "drops its oldest events when it is full", Copies, 0.05);
+        nameof(MissingBelowFloor), Handlers, "drops its oldest events", Copies, 0.05);
 
     public static readonly Excuse LostWithFile = new(
         nameof(LostWithFile), "docs/protocol/event-store.md",
@@ -76,7 +76,7 @@ internal static class NodeExcuses
 
     /// <summary>The store is too small for its world, which has no jobs, and no longer has this event.</summary>
     public static readonly Excuse UnrunAfterDrop = new(
-        nameof(UnrunAfterDrop), Handlers, "drops its oldest events when it is full", Runs, 0.012);
+        nameof(UnrunAfterDrop), Handlers, "drops its oldest events", Runs, 0.012);
 
     /// <summary>The power has failed before the disk had synced any progress of the handler.</summary>
     public static readonly Excuse UnrunAsNewHandler = new(

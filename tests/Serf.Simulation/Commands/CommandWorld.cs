@@ -34,7 +34,11 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
 
     private void Found(int count, Action<Machine>? configure = null, bool drawsFaults = true)
     {
-        _cluster = new(SimCluster.NewWorld(_random.Seed(), count, drawsFaults, logs)) { Sights = sights };
+        _cluster = new(SimCluster.NewWorld(_random.Seed(), count, drawsFaults, logs))
+        {
+            Sights = sights,
+            DefaultStores = new(seed),
+        };
         _commands = new(_cluster);
         bool hasQueue = count < 10 && _random.Below(3) == 0;
         for (int index = 0; index < count; index++)

@@ -82,6 +82,7 @@ internal sealed class FullWorld(
         SimCluster cluster = new(SimCluster.NewWorld(random.Seed(), count + SpareCount, drawsFaults: true, logs))
         {
             Sights = sights,
+            DefaultStores = new(seed),
             FailingStarts = random.Swarm(0.01, 0.05),
         };
         RolloutClients rolloutClients = new(cluster);

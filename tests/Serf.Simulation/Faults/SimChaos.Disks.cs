@@ -49,7 +49,7 @@ internal sealed partial class SimChaos
 
     private SimStore? StoreOf(int slot) => world.Options.Stores is { } stores && stores.Has(slot)
         && world.Now >= SimWorld.Origin + stores.TurnedOnAfter(slot)
-        ? _stores[slot] ??= new SimStore(world, SimHost.NameOf(slot))
+        ? _stores[slot] ??= new SimStore(world, SimHost.NameOf(slot), stores.DefaultStores.Has(slot))
         : null;
 
     private SimDisk? DiskOf(int slot) =>

@@ -55,7 +55,11 @@ internal sealed class FileWorld(ulong seed, SortedDictionary<string, int> sights
 
     private void Create(int count, bool drawsFaults, bool hasJobs)
     {
-        SimCluster cluster = new(SimCluster.NewWorld(_random.Seed(), count, drawsFaults, logs)) { Sights = sights };
+        SimCluster cluster = new(SimCluster.NewWorld(_random.Seed(), count, drawsFaults, logs))
+        {
+            Sights = sights,
+            DefaultStores = new(seed),
+        };
         Files = new(cluster) { IsSigned = _random.Below(2) == 0, HasJobs = hasJobs };
         while (Machines.Count < count)
         {

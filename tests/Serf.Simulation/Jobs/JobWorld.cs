@@ -360,10 +360,7 @@ internal sealed class JobWorld
     {
         bool isLoner = machine.LifeCount == 0 && machine.Slot >= Options.FounderCount
             && machine.Slot < Options.OriginalCount && _random.Below(2) == 0;
-
-        // To a default store, what a lone agent accepts is a trial, which a restart keeps from the cluster.
-        bool wouldBeTrial = Options.HasDefaultStores || machine is { HasDefaultStore: true, Store: not null };
-        SimAgent agent = Start(machine, isLoner, mayWorkAlone: isLoner && _random.Below(3) > 0 && !wouldBeTrial);
+        SimAgent agent = Start(machine, isLoner, mayWorkAlone: isLoner && _random.Below(3) > 0);
         if (isLoner)
         {
             Send(agent, 1 + _random.Below(8));
@@ -376,9 +373,7 @@ internal sealed class JobWorld
     public SimAgent Start(Machine machine, bool isLoner, bool mayWorkAlone = false)
     {
         bool isFirst = machine.LifeCount == 0;
-
-        // To a default store, other join addresses would mean that the founder has moved.
-        bool expectsPeers = !mayWorkAlone && (!isFirst || machine.Slot > 0 || Options.HasDefaultStores);
+        bool expectsPeers = !mayWorkAlone && (!isFirst || machine.Slot > 0);
         machine.Start(expectsPeers);
         SimAgent agent = machine.Agent!;
         agent.Host.HasJoined = isFirst && machine.Slot == 0;

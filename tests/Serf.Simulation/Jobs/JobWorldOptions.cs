@@ -26,7 +26,7 @@ internal sealed record JobWorldOptions
     /// <summary>By slot, for a <see cref="JobScript"/>; null to draw them.</summary>
     public JobRole[]? Roles { get; init; }
 
-    /// <summary>No agent has a setting for its store. None works alone, since that would count as a trial.</summary>
+    /// <summary>No agent has a setting for its store.</summary>
     public bool HasDefaultStores { get; init; }
 
     /// <summary>No node has a handler when the first jobs are sent.</summary>

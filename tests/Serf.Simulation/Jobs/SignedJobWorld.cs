@@ -27,7 +27,11 @@ internal sealed class SignedJobWorld
     public SignedJobWorld(ulong seed, SortedDictionary<string, int> sights, bool logs = false)
     {
         _seed = seed;
-        _cluster = new(SimCluster.NewWorld(seed, machineCountMax: 3, logs: logs)) { Sights = sights };
+        _cluster = new(SimCluster.NewWorld(seed, machineCountMax: 3, logs: logs))
+        {
+            Sights = sights,
+            DefaultStores = new(seed),
+        };
         _jobs = new(_cluster);
     }
 

@@ -20,7 +20,11 @@ internal sealed class DeployWorld(ulong seed, SortedDictionary<string, int> sigh
 {
     private const int MachineCount = 6;
 
-    private readonly SimCluster _cluster = new(SimCluster.NewWorld(seed, MachineCount, drawsFaults: true, logs)) { Sights = sights };
+    private readonly SimCluster _cluster = new(SimCluster.NewWorld(seed, MachineCount, drawsFaults: true, logs))
+    {
+        Sights = sights,
+        DefaultStores = new(seed),
+    };
     private readonly List<KeptWorkload> _names = [];
     private RolloutClients _clients = null!;
 

@@ -81,7 +81,7 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
             // A first rollout stays unfinished when its machines retire, or refuse their batch. What the others have run
             // is then not kept either. A record that a member offers after all tables are lost is no part of a rollout.
             List<Machine> reached = cluster.Machines.FindAll(machine => runs.LastBatchOn(machine)?.Serial > serial
-                && !(LastRunsOn(machine) is [_, ..] last && last.TrueForAll(IsOffered)));
+                && !(LastKeptRunsOn(machine) is [_, ..] last && last.TrueForAll(IsOffered)));
             bool hasBegun = reached.Count > 0 || runs.BegunSerial > serial;
             Machine? changed = cluster.Present.FirstOrDefault(
                 machine => reached.Contains(machine) || (hasBegun && ShowsRun(machine.Agent!)));
@@ -108,6 +108,9 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
 
     private List<SimRun?> LastRunsOn(Machine machine) =>
         subject.InstallersOn(machine).ConvertAll(installer => subject.RunsOf(machine, installer).LastOrDefault());
+
+    private List<SimRun?> LastKeptRunsOn(Machine machine) => subject.InstallersOn(machine)
+        .ConvertAll(installer => subject.RunsOf(machine, installer).FindLast(static run => !KeptRunChecker.IsPlain(run)));
 
     private bool HasSource(SentFiles files) => cluster.Present.Any(one => one.Files.HasWhole(files));
 

@@ -77,7 +77,11 @@ internal sealed class LinkWorld : AgentObserver, IResultSink
         (_rate, _roundTrip) = (bits / 8, TimeSpan.FromMilliseconds(roundTrip));
         _payloadSize = _work == LinkWork.LongBurst ? LongPayloadSize : PayloadSize;
         _count = Math.Clamp((int)(4 * _rate / PayloadSize), 700, 7000) * PayloadSize / _payloadSize;
-        _cluster = new SimCluster(SimCluster.NewWorld(seed, machineCountMax: 3, logs: logs)) { Sights = sights };
+        _cluster = new SimCluster(SimCluster.NewWorld(seed, machineCountMax: 3, logs: logs))
+        {
+            Sights = sights,
+            DefaultStores = new(seed),
+        };
         _cluster.Observers.Add(this);
 
         // A stall is taken off the time even if nothing has waited for it. So every other round has none.

@@ -29,6 +29,7 @@ internal sealed class OnceMaintenance(
 
     private readonly SimRandom _random = cluster.Random;
     private readonly List<Machine> _stopped = [];
+    private readonly bool _defaultStoresVote = members.TrueForAll(static one => one.Store is null || one.HasDefaultStore);
 
     // The votes of the processes that have ended. They may know a later set than any running one.
     private readonly List<VoteStore> _lastBooks = [];
@@ -36,8 +37,8 @@ internal sealed class OnceMaintenance(
     // No majority of the servers was up at some time since the last decided call.
     private bool _hasPaused;
 
-    private List<Machine> Servers =>
-        members.FindAll(static machine => machine is { Store: not null, Lifetime: NodeLifetime.Lasting });
+    private List<Machine> Servers => members.FindAll(machine =>
+        machine is { Store: not null, Lifetime: NodeLifetime.Lasting } && (_defaultStoresVote || !machine.HasDefaultStore));
 
     private List<Machine> Up => [.. Servers.Except(_stopped)];
 

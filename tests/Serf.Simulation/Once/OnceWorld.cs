@@ -42,6 +42,7 @@ internal sealed class OnceWorld
     public OnceWorld(ulong seed, bool disksLie = false, bool logs = false)
     {
         _cluster = OnceMachines.NewCluster(seed, drawsFaults: true, logs);
+        _cluster.DefaultStores = new(seed);
         _world = _cluster.World;
         _random = _world.Random;
         _checker = new OnceChecker(_world, () => _cluster.Machines
@@ -85,10 +86,9 @@ internal sealed class OnceWorld
     private List<Machine> Voters => _members.FindAll(machine => machine.Store is not null);
 
     /// <summary>Those of <see cref="Voters"/> from which the set is made.</summary>
-    private List<Machine> Eligible =>
-        Voters.FindAll(static machine => machine.Lifetime != NodeLifetime.Ephemeral) is [_, ..] servers
-            ? servers
-            : Voters;
+    private List<Machine> Eligible => Preferring(
+        Preferring(Voters, static machine => !machine.HasDefaultStore),
+        static machine => machine.Lifetime != NodeLifetime.Ephemeral);
 
     private double Seconds => (_world.Now - SimWorld.Origin).TotalSeconds;
 
@@ -135,7 +135,7 @@ internal sealed class OnceWorld
             }
 
             // A server that is absent for longer than the reap time is not expected back.
-            if (_lifetime == NodeLifetime.Lasting && !_reapsSoon)
+            if (_lifetime == NodeLifetime.Lasting && !_reapsSoon && Eligible[0].Lifetime == NodeLifetime.Lasting)
             {
                 new OnceMaintenance(_cluster, _members, Call).Run("maintenance");
             }
@@ -147,6 +147,9 @@ internal sealed class OnceWorld
             return $"at {Seconds:F3} s: {failure.Message}";
         }
     }
+
+    private static List<Machine> Preferring(List<Machine> machines, Predicate<Machine> isPreferred) =>
+        machines.FindAll(isPreferred) is [_, ..] preferred ? preferred : machines;
 
     private Machine Draw(List<Machine> machines) => machines[_random.Below(machines.Count)];
 

@@ -32,7 +32,11 @@ internal sealed class OrderWorld
     public OrderWorld(ulong seed, SortedDictionary<string, int> sights, bool logs = false)
     {
         _seed = seed;
-        _cluster = new SimCluster(SimCluster.NewWorld(seed, MachineCount, drawsFaults: false, logs)) { Sights = sights };
+        _cluster = new SimCluster(SimCluster.NewWorld(seed, MachineCount, drawsFaults: false, logs))
+        {
+            Sights = sights,
+            DefaultStores = new(seed),
+        };
     }
 
     private SimRandom Random => _cluster.Random;
@@ -84,7 +88,6 @@ internal sealed class OrderWorld
         machine.Retries = machine.Retries with { Count = 0 };
         machine.Handlers.AddRange(Random.Shuffled([.. _handlers]).Skip(Random.Below(4)));
         machine.Scripts = new OrderedScripts(machine);
-        machine.HasDefaultStore = _seed % 3 == 1;
         if (!HasStores)
         {
             machine.Store = null;

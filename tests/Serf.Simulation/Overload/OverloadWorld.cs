@@ -29,7 +29,11 @@ internal sealed class OverloadWorld
     public OverloadWorld(ulong seed, SortedDictionary<string, int> sights, bool logs = false)
     {
         _seed = seed;
-        _cluster = new SimCluster(SimCluster.NewWorld(seed, MachineCount, logs: logs)) { Sights = sights };
+        _cluster = new SimCluster(SimCluster.NewWorld(seed, MachineCount, logs: logs))
+        {
+            Sights = sights,
+            DefaultStores = new(seed),
+        };
         World.Log += (_, _, text) =>
             _troubledAt = text.StartsWith("memberlist: Suspect ", StringComparison.Ordinal) ? World.Now : _troubledAt;
     }

@@ -17,7 +17,7 @@ namespace Serf.Simulation.Stores;
 /// A crash may come in the middle of a write and between any two of them; a failure of power also takes what
 /// was not synced. Now and then the disk is full.
 /// </summary>
-internal sealed partial class SimStore(SimWorld world, ByteString node) : IStoreDirectory, IStoreRunner
+internal sealed partial class SimStore(SimWorld world, ByteString node, bool isDefault) : IStoreDirectory, IStoreRunner
 {
     private const int NulCountMax = 64;
     private const int CrashStepMax = 4;
@@ -38,7 +38,7 @@ internal sealed partial class SimStore(SimWorld world, ByteString node) : IStore
     private static readonly TimeSpan _workMax = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan _stallMax = TimeSpan.FromSeconds(2);
 
-    private readonly MemoryDirectory _files = new() { Capacity = world.Options.Stores!.DiskSize };
+    private readonly MemoryDirectory _files = new() { Capacity = isDefault ? long.MaxValue : world.Options.Stores!.DiskSize };
 
     // By file, the bytes that survive a failure of power.
     private readonly Dictionary<string, int> _synced = [];
@@ -117,7 +117,7 @@ internal sealed partial class SimStore(SimWorld world, ByteString node) : IStore
         SimStoreOptions options = world.Options.Stores!;
         Events = StoreLoader.Open(
             this,
-            new StoreOptions { Node = Node, SegmentSize = options.SegmentSize, SizeMax = options.SizeMax },
+            new StoreOptions { Node = Node, IsDefault = isDefault, SegmentSize = options.SegmentSize, SizeMax = options.SizeMax },
             owner);
         Events.Verify();
         owner.Require(world.Events.BeginStored(this, ReadAll(Events), _isTailLost));
@@ -137,6 +137,7 @@ internal sealed partial class SimStore(SimWorld world, ByteString node) : IStore
     /// <param name="isPowerLost">Everything that was not synced is gone, too.</param>
     public void Crash(bool isPowerLost)
     {
+        RecoverDisk();
         bool isCutOff = _waiting.TryDequeue(out StoreWork? work) && !IsDiskFaulty && world.Random.Below(2) == 0;
         if (isCutOff)
         {
@@ -182,6 +183,7 @@ internal sealed partial class SimStore(SimWorld world, ByteString node) : IStore
         }
 
         _ = Events!.Sync();
+        RecoverDisk();
         _owner = null;
         Events = null;
     }
@@ -308,6 +310,16 @@ internal sealed partial class SimStore(SimWorld world, ByteString node) : IStore
             Instant at = world.Now + world.Random.Between(TimeSpan.Zero, _workMax);
             _lastReply = at > _lastReply ? at : _lastReply;
             world.ScheduleAt(_lastReply, () => owner.Enter(() => reply(world.Now)));
+        }
+    }
+
+    // A default store loses what only its memory has. This world's checkers excuse no such loss, so it does not occur.
+    private void RecoverDisk()
+    {
+        while (Events!.DiskError is not null)
+        {
+            _fullUntil = default;
+            Events.SavePostponed();
         }
     }
 

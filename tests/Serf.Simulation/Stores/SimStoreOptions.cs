@@ -68,6 +68,8 @@ internal sealed record SimStoreOptions(
         ? new SimRandom((_seed ^ TurningSalt) + 1 + (ulong)slot).Between(TimeSpan.Zero, _turningMax)
         : TimeSpan.Zero;
 
+    public DefaultStores DefaultStores => new(_seed);
+
     /// <summary>For the handlers of a node.</summary>
     public ulong SeedOf(ByteString node) => _seed + EventId.Of(0, node.Span, default).Hash;
 
@@ -77,5 +79,5 @@ internal sealed record SimStoreOptions(
         string.Create(
             CultureInfo.InvariantCulture,
             $"{Share:P0}/{SegmentSize}/{SizeMax}/{DiskSize}/{FullDisks:F3}/{Events:F1}/{LastWords:F3}/")
-        + string.Create(CultureInfo.InvariantCulture, $"{AreTurnedOn}/{Damage:F2}/{SyncFaults:F2}");
+        + string.Create(CultureInfo.InvariantCulture, $"{AreTurnedOn}/{Damage:F2}/{SyncFaults:F2}/{DefaultStores.Share:P0}");
 }

@@ -66,23 +66,20 @@ internal sealed class StoreHeader
     /// </summary>
     public Dictionary<ulong, long> BegunAt { get; set; } = [];
 
-    /// <inheritdoc cref="StoreOptions.Machine"/>
-    public ulong Machine { get; set; }
+    /// <summary>Random, and tells the store from others of the node. 0 after release 2.0 has used it.</summary>
+    public ulong Id { get; set; }
 
-    /// <summary>The node may have handled later events than those in its default store.</summary>
+    /// <summary>The last agent has synced all events at its end.</summary>
+    public bool IsClosed { get; set; }
+
+    /// <summary>The node may have handled later events than those in the store, and nothing tells how many.</summary>
     public bool IsStale { get; set; }
 
-    /// <summary>At this start, <see cref="Machine"/> was another one. It is not written.</summary>
-    public bool IsDisplaced { get; set; }
-
     /// <summary>
-    /// A hash of the join addresses with which this default store last met its cluster. Before that, of those of each
-    /// agent that has put events into it. 0 if they differed, or there were none.
+    /// A hash of the join addresses with which the store last met its cluster. Before that, of those of each agent that
+    /// has put events into it. 0 if they differed, or there were none.
     /// </summary>
     public ulong Joining { get; set; }
-
-    /// <summary>Fingerprints of some members of the cluster to which this default store belongs.</summary>
-    public uint[] Peers { get; set; } = [];
 
     /// <summary>The file is out of date because the last write failed.</summary>
     public bool IsUnwritten { get; private set; }
@@ -236,16 +233,21 @@ internal sealed class StoreHeader
             lines.Add($"begun {id:x16} {time}");
         }
 
-        AddDefaultLines(lines);
+        AddReturnLines(lines);
         string text = string.Join('\n', lines) + "\n";
         return Encoding.UTF8.GetBytes(text + CheckOf(Encoding.UTF8.GetBytes(text)) + "\n");
     }
 
-    private void AddDefaultLines(List<string> lines)
+    private void AddReturnLines(List<string> lines)
     {
-        if (Machine != 0)
+        if (Id != 0)
         {
-            lines.Add($"machine {Machine}");
+            lines.Add($"id {Id:x16}");
+        }
+
+        if (IsClosed)
+        {
+            lines.Add("closed");
         }
 
         if (IsStale)
@@ -256,11 +258,6 @@ internal sealed class StoreHeader
         if (Joining != 0)
         {
             lines.Add($"joining {Joining}");
-        }
-
-        if (Peers.Length > 0)
-        {
-            lines.Add("peers " + string.Join(' ', Peers));
         }
     }
 
@@ -311,17 +308,17 @@ internal sealed class StoreHeader
             case ["begun", string id, string time]:
                 BegunAt[Identifier(id)] = checked((long)Number(time));
                 break;
-            case ["machine", string machine]:
-                Machine = Number(machine);
+            case ["id", string id]:
+                Id = Identifier(id);
+                break;
+            case ["closed"]:
+                IsClosed = true;
                 break;
             case ["stale"]:
                 IsStale = true;
                 break;
             case ["joining", string hash]:
                 Joining = Number(hash);
-                break;
-            case ["peers", .. string[] peers]:
-                Peers = Array.ConvertAll(peers, static peer => (uint)Number(peer));
                 break;
             default:
                 // A later version may add lines that this one need not know.

@@ -51,6 +51,9 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
     /// <summary>Bytes of the file.</summary>
     public long Size { get; set; }
 
+    /// <summary>When the first event of an open segment was received, in milliseconds since 1970.</summary>
+    public long OldestAt { get; set; }
+
     /// <summary>When this node received the newest event, in milliseconds since 1970.</summary>
     public long NewestAt { get; set; }
 
@@ -141,6 +144,11 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
         }
         else if (content is { } known)
         {
+            if (known.IsEvent && Count == 0)
+            {
+                OldestAt = known.AcceptedAt;
+            }
+
             Count += known.IsEvent ? 1 : 0;
             NewestAt = Math.Max(NewestAt, known.AcceptedAt);
             TimeMax = Math.Max(TimeMax, known.IsKnown ? known.Id.Time : 0);

@@ -10,7 +10,9 @@ namespace Serf.Cluster.Store.Pipeline;
 /// <param name="MissingCount">The number of missing events.</param>
 /// <param name="FirstPosition">The position of the oldest event.</param>
 /// <param name="LastFilePosition">The position at which the last file begins.</param>
+/// <param name="SafeFrom">A handler that needs earlier events is in danger of losing them.</param>
+/// <param name="ExpiredBefore">See <see cref="EventStore.ExpiredBefore"/>.</param>
 /// <param name="DiskError">Why a default store has its last changes only in memory; null if it has not.</param>
 internal sealed record StoreStatus(
     BlockChecksums Changes, ulong Total, ulong Floor, bool HasDamage, int MissingCount, ulong FirstPosition,
-    ulong LastFilePosition, string? DiskError);
+    ulong LastFilePosition, ulong SafeFrom, ulong ExpiredBefore, string? DiskError);

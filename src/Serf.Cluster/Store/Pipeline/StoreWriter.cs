@@ -64,6 +64,9 @@ internal sealed class StoreWriter : NodePart
     private readonly Queue<(ulong Count, Action<string?, Instant> Written)> _followers = new();
     private List<Kept> _waiting = [];
 
+    // The recent events of earlier agents, until the node knows its cluster.
+    private List<UserEvent> _withheld = [];
+
     // The list of the last batch, which takes turns with the waiting one.
     private List<Kept> _spare = [];
     private ulong _keptCount;
@@ -127,11 +130,17 @@ internal sealed class StoreWriter : NodePart
     /// <summary>The store accepts no event of an earlier Lamport time.</summary>
     public ulong Floor { get; private set; }
 
+    /// <summary>Peers get no event of an earlier Lamport time from the store.</summary>
+    public ulong OfferedFloor => Math.Max(Floor, _eventState.ExpiredBefore);
+
     /// <summary>The position of the oldest event.</summary>
     public ulong FirstPosition { get; private set; }
 
     /// <summary>The position at which the last file begins.</summary>
     public ulong LastFilePosition { get; private set; }
+
+    /// <inheritdoc cref="StoreStatus.SafeFrom"/>
+    public ulong SafeFrom { get; private set; }
 
     /// <summary>Files of the store lack events that other members may have.</summary>
     public bool HasDamage { get; private set; }
@@ -286,6 +295,17 @@ internal sealed class StoreWriter : NodePart
         Run((store, _) => store.SetLineages(lineages) is { } error ? _ => Report(error) : null);
     }
 
+    /// <param name="isReplayed">From now on, this node's states carry the recent events of earlier agents.</param>
+    public void EndWithholding(bool isReplayed)
+    {
+        if (isReplayed)
+        {
+            _withheld.ForEach(stored => _eventState.Offer(stored));
+        }
+
+        _withheld = [];
+    }
+
     /// <inheritdoc cref="EventStore.LeaveCluster"/>
     public void LeaveCluster(ulong position, ulong time)
     {
@@ -379,7 +399,7 @@ internal sealed class StoreWriter : NodePart
             {
                 if (isCompactionDue)
                 {
-                    Compact(files, now);
+                    Compact(files);
                 }
 
                 if (mayPackMore)
@@ -403,10 +423,10 @@ internal sealed class StoreWriter : NodePart
     }
 
     // Only this thread knows which jobs have finished.
-    private void Compact(List<OldFile> files, Instant now)
+    private void Compact(List<OldFile> files)
     {
         FinishedJobs finished = Node.Queues.FindFinishedJobs(files);
-        Run(store => store.Compact(finished, now));
+        Run(store => store.Compact(finished));
     }
 
     private void WriteTest(Action<string?, Instant>? written) => Run((store, _) =>
@@ -630,9 +650,11 @@ internal sealed class StoreWriter : NodePart
         if (status is not null)
         {
             Floor = Math.Max(Floor, status.Floor);
+            _eventState.ExpiredBefore = status.ExpiredBefore;
             _diskError = status.DiskError;
             FirstPosition = status.FirstPosition;
             LastFilePosition = status.LastFilePosition;
+            SafeFrom = status.SafeFrom;
             _storeTotal = status.Total;
             HasDamage = status.HasDamage;
             MissingCount = status.MissingCount;
@@ -695,8 +717,15 @@ internal sealed class StoreWriter : NodePart
         _eventState.TimeMin = Math.Max(_eventState.TimeMin, Math.Max(store.Floor, ArrivalOf(store, first)));
     }
 
-    // The first peer gets the recent events before a default store knows whether that peer is of its cluster.
-    private void Remember(UserEvent stored) => _eventState.Offer(stored, isWithheld: Node.HasDefaultStore);
+    // The first peer gets the recent events before the node knows whether that peer is of its cluster.
+    private void Remember(UserEvent stored)
+    {
+        _eventState.Offer(stored, isWithheld: true);
+        if (stored.LamportTime >= _eventState.Buffer.WholeFrom)
+        {
+            _withheld.Add(stored);
+        }
+    }
 
     // Events from before the node joined its cluster are not delivered after a restart either. Stores of the
     // first release do not record that time: it is before their lineages, or before their first event.

@@ -5,6 +5,8 @@ using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Store.Pipeline;
 
@@ -32,6 +34,8 @@ internal sealed class StoredDelivery
     private readonly BroadcastQueues _broadcasts;
     private readonly uint _sender;
     private readonly ulong _lastTime;
+    private readonly ulong _unrunCount;
+    private readonly ByteBuffer _digest = new();
 
     // The calls that wait for missed events or for copies.
     private readonly LinkedList<Action<Instant>> _heldCalls = [];
@@ -63,7 +67,8 @@ internal sealed class StoredDelivery
         Writer = new StoreWriter(node, store.Store, store.Runner, eventState, dispatcher, OnRejected);
         _lastTime = Writer.LastTimes.GetValueOrDefault(_sender);
         _reorderBuffer = new ReorderBuffer(eventState, Writer);
-        Fetcher = new EventFetcher(node, eventState, Writer, _reorderBuffer, peers, broadcasts);
+        Cutoff = new StartCutoff(node, eventState, Writer.HasPast);
+        Fetcher = new EventFetcher(node, eventState, Writer, _reorderBuffer, peers, broadcasts, Cutoff);
         _gapRecovery = new GapRecovery(node, eventState, Writer, _reorderBuffer, Fetcher, members, peers);
         Unsent = new UnsentEvents(node, store.Store, eventState, Writer, recordOwn, members, broadcasts, _sender);
         CatchUp = new CatchUp(node, eventState, Writer, _reorderBuffer, Fetcher, Unsent, members);
@@ -72,23 +77,30 @@ internal sealed class StoredDelivery
         Provisional = new ProvisionalEvents(node, eventState, Writer, Unsent, members, _sender, SendCopy);
         DigestRequests requests = new(node, eventState, peers);
         Replay = new ReplayCheck(eventState, requests, store.Store.Since);
-        Return = new ClusterReturn(node, store.Store, eventState, Writer, Unsent, members, peers, requests, Replay);
+        OtherRuns = new OtherRuns(node, store.Store, eventState, Writer, members);
+        Return = new ClusterReturn(
+            node, store.Store, eventState, Writer, Unsent, members, peers, requests, Replay, OtherRuns);
+        _unrunCount = store.Store.UnrunCount;
         Search = new StoreSearch(node, eventState, Writer, CatchUp, members);
-        Parts = [Writer, Fetcher, _gapRecovery, CatchUp, missing, Unsent, Provisional, Return, Search];
+        Parts = [Writer, Fetcher, _gapRecovery, CatchUp, missing, Unsent, Provisional, Search];
     }
 
     public StoreWriter Writer { get; }
 
     public EventFetcher Fetcher { get; }
 
-    /// <summary>Lamport times whose events were missed, because the other stores have dropped them.</summary>
-    public ulong LostCount => CatchUp.LostCount + Fetcher.MissedJobs.Count;
+    /// <summary>Lamport times whose events were missed, because this store or the others have lost them.</summary>
+    public ulong LostCount => CatchUp.LostCount + Fetcher.MissedJobs.Count + _unrunCount;
 
     public EventServer Server { get; }
 
     public CatchUp CatchUp { get; }
 
     public ClusterReturn Return { get; }
+
+    public OtherRuns OtherRuns { get; }
+
+    public StartCutoff Cutoff { get; }
 
     public ReplayCheck Replay { get; }
 
@@ -112,6 +124,42 @@ internal sealed class StoredDelivery
         new("oldest_time", NodeContext.Text(Writer.Floor)),
     ];
 
+    public void Start(Instant now)
+    {
+        Cutoff.Start(now);
+        OtherRuns.Start();
+        Return.Start();
+        CatchUp.Start(now);
+    }
+
+    /// <summary>This node's summary of its store, for a state exchange.</summary>
+    /// <param name="dialled">The member that gets it, unless it is an answer.</param>
+    public ReadOnlySpan<byte> WriteDigest(ClusterMember? dialled)
+    {
+        bool isAnswer = WireCodec.TryReadState(_node.Swim.AnsweredState, out SerfPushPullView view);
+        StoreDigest? peer = isAnswer ? StoreDigest.Read(view.Store) : null;
+        ClusterMember? reader = peer is { IsTentative: true } ? _members.Find(peer.Node.Span) : dialled;
+        StoreDigest digest = CatchUp.NewDigest(peer);
+        digest.IsTentative = Return.IsOpen;
+        digest.WithholdsWork = Return.WithholdsWork;
+        digest.MayBeBehind = Cutoff.MayBeBehind;
+        digest.StoreId = OtherRuns.StoreId;
+        digest.WallTime = _node.WallTime;
+        digest.LastRun = OtherRuns.LastRunOf(reader);
+        digest.SawNoStore = digest.LastRun is { StoreId: 0 };
+        _digest.Clear();
+        digest.Write(_digest);
+        return _digest.Written;
+    }
+
+    /// <summary>A state exchange has shown a peer's store.</summary>
+    public void Learn(StoreDigest digest, ulong clusterTime, Instant now)
+    {
+        Writer.Ages.Learn(digest);
+        OtherRuns.Record(digest, clusterTime);
+        Cutoff.RecordClock(EventOrigin.HashOf(digest.Node.Span), digest.WallTime, now);
+    }
+
     /// <summary>The node has met a peer for the first time since its start.</summary>
     /// <param name="before">The event clock before that.</param>
     /// <param name="clusterTime">The peer's event clock.</param>
@@ -126,12 +174,8 @@ internal sealed class StoredDelivery
             Writer.Arrive(Math.Max(_eventState.TimeMin, 1), cutoff);
         }
 
-        // A default store does not hold events until it has caught up, so their times may be too old for other members.
-        bool keepsTimes = digest is not null && CatchUp.SharesPastWith(digest) && !_node.HasDefaultStore;
+        bool keepsTimes = digest is not null && CatchUp.SharesPastWith(digest);
         Unsent.Begin(before, clusterTime, keepsTimes, now);
-
-        // Gossip may have brought the members before this exchange, when they could not be recorded yet.
-        Return.OnMembersChanged(now);
     }
 
     /// <summary>Accepts an event from another node.</summary>
@@ -142,6 +186,7 @@ internal sealed class StoredDelivery
             userEvent.Origin = userEvent.Origin with { Class = _node.Queues.ClassOf(userEvent) };
         }
 
+        Cutoff.RecordClock(userEvent.Origin.Sender, userEvent.Origin.SentAt, now);
         if (CatchUp.IsReplaying)
         {
             CatchUp.ReleaseUntil(userEvent.LamportTime, now);

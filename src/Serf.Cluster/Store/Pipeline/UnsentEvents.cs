@@ -90,8 +90,18 @@ internal sealed class UnsentEvents(
         _mayHaveSent = false;
     }
 
-    /// <returns>0 in place of an event that a default store does not pass on. Peers would wait for it.</returns>
-    public ulong AsPrevious(ulong time) => Node.HasDefaultStore && time < writer.Floor ? 0 : time;
+    /// <summary>As <see cref="SkipEarlierAgents"/>, for events that other stores are to fetch.</summary>
+    public void LeaveEarlierToStores(ulong position)
+    {
+        // Some nodes may have them under new times already, and then all must get those.
+        if (_place.Shift == 0)
+        {
+            SkipEarlierAgents(position);
+        }
+    }
+
+    /// <returns>0 in place of an event that the store does not pass on. Peers would wait for it.</returns>
+    public ulong AsPrevious(ulong time) => time < writer.Floor ? 0 : time;
 
     /// <inheritdoc cref="UnsentRange.StoredId"/>
     public EventId StoredId(EventId sent) => _place.StoredId(sent);
@@ -174,7 +184,7 @@ internal sealed class UnsentEvents(
         UnsentRange place = _place;
         ulong position = _position;
         ulong previous = LastTime;
-        ulong floor = Node.HasDefaultStore ? writer.Floor : 0;
+        ulong floor = writer.Floor;
         List<(UserEvent Stored, UserEvent Sent)> events = [];
         writer.Run((store, _) =>
         {

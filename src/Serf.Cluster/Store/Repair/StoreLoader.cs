@@ -13,15 +13,41 @@ namespace Serf.Cluster.Store.Repair;
 /// <summary>Opens the files of an event store, even after a crash or a power failure.</summary>
 internal static class StoreLoader
 {
-    private const string DamagedPrefix = "damaged-";
-
     /// <exception cref="SerfException">The files cannot be read, or a later version has written
     /// them.</exception>
     public static EventStore Open(IStoreDirectory directory, StoreOptions options, ILog log)
     {
-        StoreHeader head = options.IsDefault
-            ? OpenDefault(ref directory, options, log)
-            : ReadHead(directory, options, log);
+        bool lacksEvents = StoreSalvage.Find(directory, FallbackDirectory.MarkerFile) is not null;
+        UnsavedProgress? unsaved = UnsavedProgress.Find(directory);
+        if (options.IsDefault)
+        {
+            directory = new FallbackDirectory(directory, log) { IsOpening = true };
+        }
+
+        StoreHeader head = ReadHead(directory, options, log);
+        head.IsStale |= lacksEvents && unsaved is null;
+        EventStore store = new(directory, options, head, OpenSegments(directory, head, log), log);
+        if (lacksEvents || unsaved is not null)
+        {
+            TakeMarkers(directory, store, head, unsaved ?? default);
+        }
+
+        store.Isolate();
+        if (directory is FallbackDirectory fallback)
+        {
+            // The writer syncs within a second.
+            fallback.IsOpening = false;
+            return store;
+        }
+
+        // An agent that was killed may have left an event of its own that is not synced. Peers can fetch it
+        // from now on. If the sync fails, the writer repeats and reports it.
+        _ = store.Sync();
+        return store;
+    }
+
+    private static List<StoreSegment> OpenSegments(IStoreDirectory directory, StoreHeader head, ILog log)
+    {
         StoreRepair.Resume(directory);
         List<StoreSegment> segments = [];
 
@@ -63,51 +89,19 @@ internal static class StoreLoader
             segments.Add(new StoreSegment(end, isPacked: false));
         }
 
-        EventStore store = new(directory, options, head, segments, log);
-        store.Isolate();
-        if (directory is FallbackDirectory fallback)
-        {
-            // The writer syncs within a second.
-            fallback.IsOpening = false;
-            return store;
-        }
-
-        // An agent that was killed may have left an event of its own that is not synced. Peers can fetch it
-        // from now on. If the sync fails, the writer repeats and reports it.
-        _ = store.Sync();
-        return store;
+        return segments;
     }
 
-    /// <param name="directory">Is replaced by one that outlasts a failing disk.</param>
-    private static StoreHeader OpenDefault(ref IStoreDirectory directory, StoreOptions options, ILog log)
+    // The markers go only when the head has what they say.
+    private static void TakeMarkers(
+        IStoreDirectory directory, EventStore store, StoreHeader head, UnsavedProgress unsaved)
     {
-        bool lacksEvents = StoreSalvage.Find(directory, FallbackDirectory.MarkerFile) is not null;
-        directory = new FallbackDirectory(directory, log) { IsOpening = true };
-        StoreHeader head = ReadHead(directory, options, log);
-
-        // A store that was configured before, or is from release 1.24, lacks the line. That does not make this another
-        // machine.
-        if (head.Machine == 0 && options.Machine != 0)
-        {
-            head.Machine = options.Machine;
-            _ = head.Write(directory);
-        }
-
-        // A copy in a machine's image is as old as the image. On another port, the name may be that of another node.
-        if (lacksEvents || head.Machine != options.Machine)
-        {
-            head.IsStale = true;
-            head.IsDisplaced = head.Machine != options.Machine;
-            head.Machine = options.Machine;
-            _ = head.Write(directory);
-        }
-
-        if (lacksEvents)
+        store.SkipUnsaved(unsaved);
+        if (head.Write(directory) is null)
         {
             directory.Remove(FallbackDirectory.MarkerFile);
+            directory.Remove(unsaved.File);
         }
-
-        return head;
     }
 
     private static StoreHeader ReadHead(IStoreDirectory directory, StoreOptions options, ILog log)
@@ -137,7 +131,7 @@ internal static class StoreLoader
         }
 
         // Without a head the oldest file shows where the store starts.
-        StoreHeader fresh = new() { Node = options.Node, Machine = options.Machine };
+        StoreHeader fresh = new() { Node = options.Node };
         List<SegmentFiles> found = FindSegments(directory, fresh);
         fresh.Start = found.Count > 0 ? found[0].First : 0;
         fresh.Unsent = found.Count > 0 ? null : new UnsentRange(0);
@@ -246,7 +240,7 @@ internal static class StoreLoader
         if (files.Content is { } lost)
         {
             log.Write(LogLevel.Err, $"serf: Event store: {lost.Name} is damaged, setting it aside");
-            Check(directory.Move(lost.Name, DamagedPrefix + lost.Name));
+            Check(directory.Move(lost.Name, StoreRepair.DamagedPrefix + lost.Name));
         }
 
         return null;

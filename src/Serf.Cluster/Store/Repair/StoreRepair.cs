@@ -16,7 +16,7 @@ namespace Serf.Cluster.Store.Repair;
 internal sealed class StoreRepair(
     IStoreDirectory directory, List<StoreSegment> segments, BlockChecksums sums, ILog log)
 {
-    private const string DamagedPrefix = "damaged-";
+    public const string DamagedPrefix = "damaged-";
     private const string WholePrefix = "whole-";
 
     // Copies of damaged files. The oldest are removed.

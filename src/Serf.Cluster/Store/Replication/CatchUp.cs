@@ -59,7 +59,6 @@ internal sealed class CatchUp(
 
     // The Lamport time from which each was fetched. Another peer with the same sum may share more of the block.
     private readonly Dictionary<(ulong Block, ulong Sum), ulong> _settled = [];
-    private readonly ByteBuffer _output = new();
     private StoreTransfer? _transfer;
 
     // While members are asked for the first missed events: the store that has reached back furthest so far.
@@ -101,8 +100,7 @@ internal sealed class CatchUp(
     /// <returns>False if too many calls wait. This one does not run then.</returns>
     public bool TryRunWhenCurrent(Action<Instant> call, Instant now)
     {
-        // Without a store, the node would not wait for its first peer either.
-        if (!IsBehind || (Node.HasDefaultStore && !eventState.IsContacted))
+        if (!IsBehind)
         {
             call(now);
             return true;
@@ -130,13 +128,14 @@ internal sealed class CatchUp(
     }
 
     /// <summary>This node's summary of its store, for a state exchange.</summary>
-    /// <param name="isTentative">See <see cref="StoreDigest.IsTentative"/>.</param>
-    public ReadOnlySpan<byte> WriteDigest(bool isTentative)
+    /// <param name="peer">The store of the peer whose state it answers; null for none.</param>
+    public StoreDigest NewDigest(StoreDigest? peer)
     {
         SerfPushPullView view = default;
         bool isAnswer = Node.Swim.IsAnswering && WireCodec.TryReadState(Node.Swim.AnsweredState, out view);
-        StoreDigest? peer = isAnswer ? StoreDigest.Read(view.Store) : null;
-        if (writer.Lineages.Count == 0 && isAnswer && peer is not { Lineages.Count: > 0 })
+
+        // A peer that withholds work would take a new lineage for that of another cluster.
+        if (writer.Lineages.Count == 0 && isAnswer && peer is null or { Lineages.Count: 0, WithholdsWork: false })
         {
             // Neither this store nor the store of the peer that contacts it has a lineage. This node
             // therefore begins one, from the earliest event that it accepts. If it has no past, it adopts the
@@ -153,9 +152,7 @@ internal sealed class CatchUp(
             writer.SetLineages([new StoreLineage(id, since)]);
         }
 
-        StoreDigest digest = new() { Node = Node.Name, Floor = writer.Floor, KeptSum = Node.Observer.StateSum };
-        digest.IsTentative = isTentative;
-        digest.SawNoStore = peer is { IsTentative: true } && WasWithoutStore(members.Find(peer.Node.Span));
+        StoreDigest digest = new() { Node = Node.Name, Floor = writer.OfferedFloor, KeptSum = Node.Observer.StateSum };
         foreach (StoreLineage lineage in writer.Lineages)
         {
             digest.Lineages.Add(lineage);
@@ -171,9 +168,7 @@ internal sealed class CatchUp(
             digest.Sums.Add(writer.Sums.At(index));
         }
 
-        _output.Clear();
-        digest.Write(_output);
-        return _output.Written;
+        return digest;
     }
 
     /// <summary>The next digest is compared in full, although events keep arriving.</summary>
@@ -202,7 +197,10 @@ internal sealed class CatchUp(
         }
 
         _transfer = null;
-        if (common is not null && clusterTime > Math.Max(before, peer.BroughtTime) + BlockChecksums.BlockSize)
+
+        // A node that returns may have stopped waiting for its first peer. It must still find out what is lost.
+        bool isFarBehind = clusterTime > Math.Max(before, peer.BroughtTime) + BlockChecksums.BlockSize;
+        if (common is not null && (isFarBehind || eventState.MissedFrom is not null))
         {
             FallBehind(now);
         }
@@ -306,10 +304,6 @@ internal sealed class CatchUp(
         }
     }
 
-    // A member from a snapshot has no versions, because this node has not seen it.
-    private static bool WasWithoutStore(ClusterMember? member) =>
-        member is not null && (member.LacksStore || (!member.Release.IsSupported && member.Versions != default));
-
     // If events wait for an earlier one of their sender, another peer takes the place of a silent one.
     private bool MayReplace(StoreTransfer current, Instant now) =>
         !IsBehind && reorderBuffer.Count > 0 && now >= current.StalledAt && !fetcher.IsFlowing(now);
@@ -366,7 +360,7 @@ internal sealed class CatchUp(
 
     private ulong MissingFrom(StoreDigest peer, ulong since) => Math.Max(
         Math.Max(eventState.MissedFrom ?? (writer.TimeMax + 1), WantedFrom(peer, since)),
-        Node.HasDefaultStore ? eventState.TimeMin : 0);
+        eventState.TimeMin);
 
     private bool LeavesGap(StoreDigest peer, ulong since) =>
         IsBehind && FirstTimeOf(peer, since) > MissingFrom(peer, since);

@@ -1,6 +1,4 @@
 using System;
-using System.Collections.Generic;
-using System.Linq;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Cluster.Store.Pipeline;
@@ -10,104 +8,113 @@ using Serf.Primitives.Diagnostics;
 namespace Serf.Cluster.Store.Replication;
 
 /// <summary>
-/// Decides at the first state exchange whether a default store belongs to the cluster that the node has met, and
-/// whether it knows how far the node has got (<c>docs/protocol/event-store.md#the-default-store</c>). A configured
-/// store is trusted in both.
+/// Decides at the first state exchange whether the past in the store is meant for the cluster that the node has met
+/// (<c>docs/protocol/event-store.md#the-cluster-of-a-store</c>). No decision deletes accepted work.
 /// </summary>
 /// <param name="store">Read here for the last time, before it is handed over.</param>
 internal sealed class ClusterReturn(
     NodeContext node, EventStore store, UserEventState eventState, StoreWriter writer, UnsentEvents unsent,
-    IMemberView members, PeerClient peers, DigestRequests requests, ReplayCheck replay)
-    : NodePart(node)
+    IMemberView members, PeerClient peers, DigestRequests requests, ReplayCheck replay, OtherRuns otherRuns)
 {
-    // Two for each member: one of its name and address, and one of its address alone.
-    private const int FingerprintCountMax = 64;
-
-    // While this many recorded fingerprints are those of live members, the record is not rewritten.
-    private const int FingerprintCountMin = 16;
-
     // Members that get this node's clock at once. The others get it with their next event or state exchange.
     private const int InformedCountMax = 32;
 
-    private static readonly TimeSpan _recordDelay = TimeSpan.FromSeconds(1);
-
     private readonly ulong _startPosition = store.End;
     private readonly ulong _startTime = store.TimeMax + 1;
-    private readonly bool _isStale = store.IsStale;
-    private readonly bool _isDisplaced = store.IsDisplaced;
     private readonly ulong _joining = store.Joining;
     private readonly bool _hasPastEvents = store.HasPast || store.End > 0;
-    private uint[] _peers = [.. store.Peers];
 
-    // An agent has last met the cluster with this store as its configured one, which records no peers.
-    private readonly bool _wasConfigured = store.HasPast && store.Peers.Count == 0;
-
-    // The join addresses at which the node has had members.
-    private readonly List<NodeAddress> _recordedTargets = [];
-
-    // The snapshot has one of the recorded members.
-    private bool _isRejoining;
+    // The node has been in a cluster, but too briefly to get a lineage, so nothing can show that a peer is of another.
+    private readonly bool _lacksLineage = store.HasPast && store.Lineages.Count == 0;
 
     // A client has asked for a join before the configured addresses have answered.
     private bool _isJoinRequested;
+    private bool _hasAskedMembers;
+    private string? _refusal;
 
-    // What the first peer has remembered of this node; null before that. Later ones may have heard of this agent.
-    private (bool IsListed, bool HasRunWithoutStore)? _remembered;
-
-    // The snapshot has shown that the node has handled the events before this time; 0 if the store knows of them.
-    private ulong _snapshotEnd;
+    // Later peers may have heard of this agent, so only the first shows what the cluster has known before.
+    private FirstPeer? _first;
 
     /// <summary>The store has a past, and no peer has shown yet whether it is that of this cluster.</summary>
-    public bool IsOpen => Node.HasDefaultStore && _hasPastEvents && !eventState.IsContacted;
+    public bool IsOpen => _hasPastEvents && !eventState.IsContacted;
 
-    private ulong JoinHash => Node.Options.ExpectsPeers ? Node.Options.JoinHash | 1 : 0;
+    /// <summary>The node has other join addresses than before, or a client has named the way.</summary>
+    public bool IsRedirected => _joining != JoinHash || (_isJoinRequested && !IsLookingForCluster);
 
-    private bool WasJoining => _joining != 0 && _joining == JoinHash;
+    /// <summary>The node exchanges no state with a store of another lineage.</summary>
+    public bool WithholdsWork =>
+        IsOpen && IsRedirected && !_lacksLineage && !node.Options.TakesWorkAlong
+        && node.Observer.EarlierWork is not null;
 
-    /// <param name="known">The peers in the snapshot.</param>
-    public void Start(IReadOnlyList<KnownPeer> known)
+    /// <summary>The lowest event clock in this node's state. A new peer must not begin with earlier events.</summary>
+    public ulong ClockMin => IsOpen && IsRedirected && writer.HasPast ? _startTime : 0;
+
+    private ulong JoinHash => node.Options.ExpectsPeers ? node.Options.JoinHash | 1 : 0;
+
+    // It has join addresses, and has met at most other new nodes.
+    private bool IsLookingForCluster =>
+        JoinHash != 0 && writer.Lineages.TrueForAll(lineage => writer.Ages.AgeOf(lineage.Id) is not null);
+
+    public void Start()
     {
-        foreach (KnownPeer peer in known)
+        // Before its first cluster, the store keeps the addresses only if all agents with events have had them.
+        if (!writer.HasPast)
         {
-            _isRejoining |= peer.Name != Node.Name && IsRecorded(peer.Address);
-        }
-
-        ulong joining = WasJoining || _startPosition == 0 ? JoinHash : 0;
-        if (Node.HasDefaultStore && !writer.HasPast && joining != _joining)
-        {
-            writer.Run(opened => opened.SetJoining(joining));
+            RecordJoining(_joining == JoinHash || _startPosition == 0 ? JoinHash : 0);
         }
     }
 
     /// <param name="isRequested">A client has named the targets, not the configuration.</param>
-    public void OnJoin(IReadOnlyList<JoinTarget> targets, bool isRequested)
+    /// <returns>The end of the join. If its peer has no store, another member's may cause the refusal.</returns>
+    public CallCompleted OnJoin(bool isRequested, CallCompleted onCompleted)
     {
-        if (!IsOpen || (_isJoinRequested && !isRequested))
+        _isJoinRequested |= isRequested && IsOpen;
+        _hasAskedMembers = false;
+        _refusal = null;
+        if (!WithholdsWork)
         {
-            return;
+            return onCompleted;
         }
 
-        _isJoinRequested = isRequested;
-        _recordedTargets.Clear();
-        foreach (JoinTarget target in targets)
+        return (error, count, now) => requests.RunAfter(at => End(error, count, at), now);
+
+        void End(string? error, int count, Instant now)
         {
-            if (target.Error is null && IsRecorded(target.Address))
-            {
-                _recordedTargets.Add(target.Address);
-            }
+            bool isRefused = IsOpen && _refusal is not null;
+            onCompleted(isRefused ? _refusal : error, isRefused ? 0 : count, now);
         }
     }
 
-    /// <summary>Another program may have run with the snapshot, and without the store.</summary>
-    /// <param name="time">The last event that the snapshot knows of.</param>
-    public void FollowSnapshot(ulong time)
+    /// <summary>Call this while <see cref="IsOpen"/>, before this node's state is written.</summary>
+    public void BeforeState()
     {
-        if (time > writer.TimeMax)
+        // A new node that joins this one has no other cluster, and may want a replay.
+        if (writer.HasPast && (!IsRedirected || unsent.ArePast))
         {
-            _snapshotEnd = time + 1;
-            eventState.TimeMin = Math.Max(eventState.TimeMin, _snapshotEnd);
-            eventState.LastStay = eventState.LastStay?.Until(time);
+            writer.EndWithholding(isReplayed: true);
         }
+    }
+
+    /// <summary>Both sides ask this, so that neither merges the other's members.</summary>
+    /// <returns>Null, or why the peer's state is refused as a whole.</returns>
+    public string? RefusalOf(StoreDigest digest)
+    {
+        if (SharesLineage(digest))
+        {
+            return null;
+        }
+
+        if (WithholdsWork && digest.Lineages.Count > 0)
+        {
+            _refusal = $"this node has work that may belong to another cluster: {node.Observer.EarlierWork}. To take "
+                + "it along, start the agent with -take-along. To drop it, stop the agent and remove its event store, "
+                + "as 'serf reset' does";
+            return _refusal;
+        }
+
+        return digest.WithholdsWork && writer.Lineages.Count > 0
+            ? "the peer has work that may belong to another cluster. Start it with -take-along, or remove its store"
+            : null;
     }
 
     /// <summary>Call this while <see cref="IsOpen"/>, before the events of the peer's state are merged.</summary>
@@ -115,38 +122,40 @@ internal sealed class ClusterReturn(
     /// <returns>False if a later exchange will decide. The events of this one must not be merged.</returns>
     public bool TryDecide(StoreDigest? digest, in FirstPeer peer, Instant now)
     {
-        bool isFirst = _remembered is null;
-        _remembered ??= (peer.ListsThisNode, HasRunWithoutStore(digest));
-        bool sharesLineage = StoreLineages.SharedSince(writer.Lineages, digest?.Lineages ?? []) is not null;
-        if (!IsSameCluster(digest, peer with { ListsThisNode = _remembered.Value.IsListed }, sharesLineage))
+        FirstPeer first = _first ??= peer;
+        otherRuns.Learn(digest, peer.EventTime);
+        bool sharesLineage = SharesLineage(digest);
+        bool hasLineage = digest is { Lineages.Count: > 0 };
+        bool isHome = sharesLineage || !IsRedirected;
+        bool mayBeOther = !isHome && !_lacksLineage;
+        if (mayBeOther && !hasLineage && !first.IsAlone && AwaitsOtherMembers())
         {
-            // The jobs would be lost, and a member with a store may still show that they belong here.
-            if (isFirst && digest is null && MayShareLineage())
-            {
-                requests.Begin();
-            }
+            return false;
+        }
 
-            if (requests.ArePending && digest is null)
-            {
-                return false;
-            }
-
+        if (mayBeOther && (hasLineage || IsStranger(first)))
+        {
             Leave(now);
         }
-        else if (!writer.HasPast && !WasJoining)
+        else if (!writer.HasPast && (JoinHash == 0 || IsRedirected))
         {
-            // The first node of a cluster keeps its jobs. But what was tried on it alone is no part of a replay.
-            HideEarlierEvents();
+            // Events from a time alone are meant for a cluster only if the node was looking for it then. HashiCorp
+            // Serf forgets them too, and prints nothing.
+            HideEarlierEvents(LogLevel.Debug);
         }
-        else if (writer.HasPast && (_isStale || _remembered.Value.HasRunWithoutStore))
+        else if (writer.HasPast)
         {
-            // A client that asks for a replay accepts that events run again.
-            Skip(UserEventState.ArrivalTime(peer.EventTime, replays: peer.IsAskedToReplay && _isJoinRequested));
+            otherRuns.SkipHandled(peer.EventTime, replays: peer.IsAskedToReplay && _isJoinRequested);
         }
-        else if (_snapshotEnd > 0)
+
+        if (writer.HasPast && !isHome && first.IsAlone)
         {
-            writer.Arrive(eventState.TimeMin);
+            // The peer becomes a new member of this node's cluster, and has no use for the earlier events.
+            unsent.LeaveEarlierToStores(_startPosition);
+            replay.OnReturned(digest is null ? _startTime : peer.EventTime);
         }
+
+        writer.EndWithholding(isReplayed: isHome && writer.HasPast);
 
         // A store of another lineage has other events, even at the same times.
         if (writer.HasPast && (sharesLineage || digest is null))
@@ -155,14 +164,7 @@ internal sealed class ClusterReturn(
         }
 
         // The configured addresses may lead to the cluster that the node has just left.
-        ulong joining = _isJoinRequested ? 0 : JoinHash;
-        if (joining != _joining)
-        {
-            writer.Run(opened => opened.SetJoining(joining));
-        }
-
-        // If the node has forgotten its former peers, it records the new ones at once.
-        OnMembersChanged(now);
+        RecordJoining(_isJoinRequested ? 0 : JoinHash);
 
         // The peer has not believed this node's digest. Members whose clocks are behind send events that it refuses.
         bool isAhead = !sharesLineage && peer.EventTime < eventState.TimeMin;
@@ -170,163 +172,60 @@ internal sealed class ClusterReturn(
         bool isBelieved = sharesLineage && members.Find(name.Span) is { Release.IsSupported: true };
         if (!isBelieved && (digest is not null || isAhead))
         {
-            Node.Later(at => Introduce(name, isAhead, at));
+            node.Later(at => Introduce(name, isAhead, at));
         }
 
         return true;
     }
 
-    public void OnMembersChanged(Instant now)
+    private bool SharesLineage(StoreDigest? digest) =>
+        StoreLineages.SharedSince(writer.Lineages, digest?.Lineages ?? []) is not null;
+
+    // The peer has no lineage, but another member may have one.
+    private bool AwaitsOtherMembers()
     {
-        if (Node.HasDefaultStore)
+        if (!_hasAskedMembers && members.FindOthers(MayHaveStore).Count > 0)
         {
-            DueAt = Instant.Min(DueAt, _peers.Length == 0 ? now : now + _recordDelay);
+            _hasAskedMembers = true;
+            requests.Begin();
         }
+
+        return requests.ArePending || (_refusal is not null && WithholdsWork);
+
+        static bool MayHaveStore(ClusterMember member) =>
+            member is { Status: MemberStatus.Alive, Release.IsSupported: true };
     }
 
-    public override void Advance(Instant now)
-    {
-        DueAt = Instant.Never;
-        if (!eventState.IsContacted)
-        {
-            return;
-        }
+    // In a cluster without a lineage, only the members can show that the node has been there.
+    private bool IsStranger(in FirstPeer first) => !first.IsAlone && !first.ListsThisNode
+        && !(eventState.LastStay is { HasPeers: true } stay && stay.Shares(members, node.Name));
 
-        List<uint> alive = [];
-        foreach (ClusterMember member in members.FindOthers(static member => member.Status == MemberStatus.Alive))
-        {
-            alive.Add(FingerprintOf(member));
-            alive.Add(FingerprintOf(member.Address));
-        }
+    private void RecordJoining(ulong hash) => writer.Run(opened => opened.SetJoining(hash));
 
-        if (alive.Count(_peers.Contains) < Math.Min(alive.Count, FingerprintCountMin))
-        {
-            uint[] recorded = [.. alive.Union(_peers).Take(FingerprintCountMax)];
-            _peers = recorded;
-            writer.Run(opened => opened.SetPeers(recorded));
-        }
-    }
-
-    // A name alone proves nothing: test and production may share theirs.
-    private static uint FingerprintOf(ClusterMember member) =>
-        EventOrigin.HashOf(ByteString.FromText($"{member.Name} {member.Address.Canonical()}").Span);
-
-    private static uint FingerprintOf(NodeAddress address) =>
-        EventOrigin.HashOf(ByteString.FromText(address.Canonical().ToString()).Span);
-
-    private bool IsRecorded(NodeAddress address) => _peers.Contains(FingerprintOf(address));
-
-    private bool IsSameCluster(StoreDigest? digest, in FirstPeer peer, bool sharesLineage)
-    {
-        // This may be a clone, or the first node of a new cluster. Either way, it is another node now.
-        if (_isDisplaced)
-        {
-            return false;
-        }
-
-        // A new node that joins this one has no other cluster.
-        if (unsent.ArePast)
-        {
-            return true;
-        }
-
-        // Nobody has sent the node elsewhere. Its cluster may have been replaced meanwhile, member by member.
-        if (WasJoining && !(_isJoinRequested && HasOwnCluster(digest)))
-        {
-            return true;
-        }
-
-        // Events from a time alone are meant for the cluster only if the node was looking for it then.
-        if (!writer.HasPast)
-        {
-            return false;
-        }
-
-        // Of two nodes that are both in doubt, the one that joins gives way.
-        if (sharesLineage || (peer.HasDialled && digest is { IsTentative: true }))
-        {
-            return true;
-        }
-
-        // The node also joins a member of its cluster. The peer was only the first of the list to answer.
-        if (_recordedTargets.Exists(address => !members.HasAliveAt(address)))
-        {
-            return true;
-        }
-
-        // A peer that has met nobody is a new member, if this node still looks for its cluster.
-        if (digest is { Lineages.Count: 0 } && _isRejoining)
-        {
-            return true;
-        }
-
-        // The members may have lost their stores. Or a new cluster has their names and addresses, and not this node's.
-        bool hasOtherLineage = writer.Lineages.Count > 0 && digest is { Lineages.Count: > 0 };
-        if (members.FindOthers(member => _peers.Contains(FingerprintOf(member))).Count > 0)
-        {
-            return peer.ListsThisNode || !hasOtherLineage;
-        }
-
-        // Each cluster that a laptop has visited lists its name, so that counts only if there is nothing else to go by.
-        return _wasConfigured && peer.ListsThisNode && !hasOtherLineage;
-    }
-
-    // Otherwise the node has met at most new nodes, and a client may have shown it the way to the cluster it looks for.
-    private bool HasOwnCluster(StoreDigest? digest) =>
-        writer.HasPast && !StoreLineages.IsYounger(writer.Lineages, digest?.Lineages ?? [], writer.Ages);
-
-    private bool MayShareLineage() => !_isDisplaced && writer.Lineages.Count > 0
-        && members.FindOthers(static member => member is { Status: MemberStatus.Alive, Release.IsSupported: true })
-            .Count > 0;
-
-    // After a rollback and a second upgrade, the cluster remembers the other program. A snapshot is more exact.
-    private bool HasRunWithoutStore(StoreDigest? digest)
-    {
-        if (Node.Snapshot is not null || members.Find(Node.Name.Span) is not { SharesWork: true })
-        {
-            return false;
-        }
-
-        if (digest is { SawNoStore: true })
-        {
-            return true;
-        }
-
-        // HashiCorp Serf and releases before 2.0 have no default store.
-        return Node.Swim.OwnMetaAtPeer is { } meta && !ProgramRelease.In(meta).IsSupported;
-    }
-
-    private void Skip(ulong until)
-    {
-        eventState.LastStay = null;
-        eventState.TimeMin = Math.Max(eventState.TimeMin, until);
-        writer.Arrive(Math.Max(eventState.TimeMin, 1));
-        Node.Log.Write(
-            LogLevel.Info,
-            "serf: The event store lacks events that this node may have handled, so missed events are not fetched");
-    }
-
-    private void HideEarlierEvents()
+    private void HideEarlierEvents(LogLevel level)
     {
         eventState.LastStay = null;
         eventState.HasPast = false;
         eventState.TimeMin = Math.Max(eventState.TimeMin, _startTime);
         replay.OnMoved(eventState.TimeMin);
-        _peers = [];
         writer.LeaveCluster(_startPosition, _startTime);
         unsent.SkipEarlierAgents(_startPosition);
+        if (_startPosition > 0)
+        {
+            node.Log.Write(
+                level,
+                "serf: The events from before this start were not meant for this cluster, and are not passed on");
+        }
     }
 
     private void Leave(Instant now)
     {
-        HideEarlierEvents();
-        Node.Observer.OnClusterChanged(_startTime, now);
-        if (_startPosition > 0)
+        HideEarlierEvents(LogLevel.Info);
+
+        // Work that goes along needs the records of what has been done already. So does a job's repeat.
+        if (node.Observer.EarlierWork is null && !node.Options.TakesWorkAlong)
         {
-            Node.Log.Write(
-                LogLevel.Info,
-                "serf: The events, jobs and keys that were stored before this start are not from this cluster, "
-                + "and are not passed on");
+            node.Observer.OnClusterChanged(_startTime, now);
         }
     }
 
@@ -347,6 +246,6 @@ internal sealed class ClusterReturn(
 /// <summary>What the first state exchange of a node shows about the other side.</summary>
 /// <param name="EventTime">Its event clock.</param>
 /// <param name="ListsThisNode">It has known this node's name before.</param>
-/// <param name="HasDialled">It has begun the exchange.</param>
+/// <param name="IsAlone">It lists only itself.</param>
 /// <param name="IsAskedToReplay">This node joins it, and wants its recent events.</param>
-internal readonly record struct FirstPeer(ulong EventTime, bool ListsThisNode, bool HasDialled, bool IsAskedToReplay);
+internal readonly record struct FirstPeer(ulong EventTime, bool ListsThisNode, bool IsAlone, bool IsAskedToReplay);

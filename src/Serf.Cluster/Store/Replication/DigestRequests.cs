@@ -22,6 +22,11 @@ internal sealed class DigestRequests(NodeContext node, UserEventState eventState
 
     public void Begin()
     {
+        if (_isRunning)
+        {
+            return;
+        }
+
         ArePending = true;
         _isRunning = true;
         node.Later(at => Send(CountMax, at));

@@ -19,7 +19,7 @@ namespace Serf.Cluster.Store.Replication;
 /// </summary>
 internal sealed class EventFetcher(
     NodeContext node, UserEventState eventState, StoreWriter writer, ReorderBuffer reorderBuffer, PeerClient peers,
-    BroadcastQueues broadcasts)
+    BroadcastQueues broadcasts, StartCutoff cutoff)
     : NodePart(node)
 {
     // The maximum number of events of one piece that are gossiped to members that may lack them too. If there
@@ -35,6 +35,9 @@ internal sealed class EventFetcher(
     // Known events that 128 kbit/s carry in a second.
     private const double KnownRate = 2000;
 
+    // Members that hear of events from before this node's start. Each that lacks them tells as many.
+    private const int ToldCountMax = 3;
+
     // A handshake, the request, and one to spare.
     private const int TimeoutCount = 3;
 
@@ -42,6 +45,8 @@ internal sealed class EventFetcher(
 
     private readonly Queue<RangeRequest> _queued = new();
     private readonly List<RangeRequest> _open = [];
+
+    private readonly long _startedAt = node.WallTime;
 
     // The member that has answered while others were overdue. Its link is not what holds them up.
     private ClusterMember? _lastSource;
@@ -199,6 +204,11 @@ internal sealed class EventFetcher(
 
     private void Add(List<UserEvent> events, ClusterMember member, Instant now)
     {
+        if (events.FindAll(cutoff.Excludes) is [_, ..] excluded)
+        {
+            writer.Run(store => store.KeepForPeers(excluded));
+        }
+
         List<UserEvent> update = [];
         int size = 0;
         foreach (UserEvent userEvent in events)
@@ -207,7 +217,14 @@ internal sealed class EventFetcher(
             eventState.Clock.Witness(userEvent.LamportTime);
             eventState.FetchedUntil = Math.Max(eventState.FetchedUntil, userEvent.LamportTime + 1);
             eventState.Missed.RecordArrival(userEvent.LamportTime);
-            if (eventState.Offer(userEvent) == EventVerdict.New)
+            bool isNew = eventState.Offer(userEvent) == EventVerdict.New;
+            if (cutoff.Excludes(userEvent))
+            {
+                reorderBuffer.Record(userEvent);
+                continue;
+            }
+
+            if (isNew)
             {
                 update.Add(userEvent);
                 size += userEvent.WireName.Length + (userEvent.Payload?.Length ?? 0);
@@ -221,10 +238,24 @@ internal sealed class EventFetcher(
         {
             _flowsUntil = now + PatienceWith(member);
         }
-        else if (!eventState.IsCatchingUp)
+        else
+        {
+            Spread(update);
+        }
+    }
+
+    private void Spread(List<UserEvent> events)
+    {
+        // Other members may have been down too. They must fetch these, because a new node would run them as live ones.
+        if (events.RemoveAll(one => one.AcceptedAt <= _startedAt) > 0)
+        {
+            writer.Follow((_, at) => peers.CompareWithSome(ToldCountMax, isWhole: false, at, static (_, _) => { }));
+        }
+
+        if (!eventState.IsCatchingUp)
         {
             // This node was not behind, but still lacked these events. Other members may lack them too.
-            update.ForEach(broadcasts.AddEvent);
+            events.ForEach(broadcasts.AddEvent);
         }
     }
 }

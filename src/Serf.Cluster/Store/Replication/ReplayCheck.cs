@@ -3,7 +3,7 @@ using System;
 namespace Serf.Cluster.Store.Replication;
 
 /// <summary>
-/// Fails a join with a replay that cannot be whole. A default store runs no event again, and takes none from before the
+/// Fails a join with a replay that cannot be whole. A store runs no event again, and takes none from before the
 /// node's first join. In another cluster, it takes none from before the time that it has reached.
 /// </summary>
 /// <param name="since">See <see cref="EventStore.Since"/>.</param>

@@ -22,22 +22,41 @@ internal sealed class StoreDigest
 
     private const byte SawNoStoreFlag = 2;
     private const byte AgesFlag = 4;
+    private const byte StoreIdFlag = 8;
+    private const byte LastRunFlag = 16;
+    private const byte WithholdsWorkFlag = 32;
+    private const byte MayBeBehindFlag = 64;
 
     public required ByteString Node { get; init; }
 
     /// <summary>The store has no events of earlier Lamport times.</summary>
-    public required ulong Floor { get; init; }
+    public required ulong Floor { get; set; }
 
     public List<StoreLineage> Lineages { get; } = [];
 
     /// <summary>The sum over the kept events; 0 for none. It may be missing, as may the flags after it.</summary>
     public ulong KeptSum { get; set; }
 
-    /// <summary>A default store has not met a peer since its start, and may be about to forget its past.</summary>
+    /// <summary>The store has not met a peer since its start, and may be about to forget its past.</summary>
     public bool IsTentative { get; set; }
 
     /// <summary>The node that gets this answer was last seen without an event store.</summary>
     public bool SawNoStore { get; set; }
+
+    /// <summary>Tells the store from others of the same node; 0 from release 2.0.</summary>
+    public ulong StoreId { get; set; }
+
+    /// <summary>The node's clock, in milliseconds since 1970. It is sent with <see cref="StoreId"/>.</summary>
+    public long WallTime { get; set; }
+
+    /// <summary>Of the node that gets this digest.</summary>
+    public LastRun? LastRun { get; set; }
+
+    /// <inheritdoc cref="ClusterReturn.WithholdsWork"/>
+    public bool WithholdsWork { get; set; }
+
+    /// <inheritdoc cref="StartCutoff.MayBeBehind"/>
+    public bool MayBeBehind { get; set; }
 
     /// <summary>By identifier, the seconds since each provisional lineage has begun.</summary>
     public Dictionary<ulong, uint> Ages { get; } = [];
@@ -65,7 +84,7 @@ internal sealed class StoreDigest
     public ulong WholeFrom => WholeFromOf(Lineages, Floor);
 
     /// <summary>
-    /// The event clock that a default store has brought from another cluster; 0 for none. If it was ahead, no event of
+    /// The event clock that the store has brought from another cluster; 0 for none. If it was ahead, no event of
     /// this cluster has the times that were skipped.
     /// </summary>
     public ulong BroughtTime => StoreLineage.FirstOf(Lineages) >= Floor ? Floor : 0;
@@ -95,7 +114,9 @@ internal sealed class StoreDigest
             before = block;
         }
 
-        byte flags = (byte)((SawNoStore ? SawNoStoreFlag : 0) | (Ages.Count > 0 ? AgesFlag : 0));
+        byte flags = (byte)((SawNoStore ? SawNoStoreFlag : 0) | (Ages.Count > 0 ? AgesFlag : 0)
+            | (StoreId != 0 ? StoreIdFlag : 0) | (LastRun is not null ? LastRunFlag : 0)
+            | (WithholdsWork ? WithholdsWorkFlag : 0) | (MayBeBehind ? MayBeBehindFlag : 0));
         if (KeptSum != 0 || flags != 0)
         {
             Varint.WriteFixed(KeptSum, sizeof(ulong), output);
@@ -112,6 +133,19 @@ internal sealed class StoreDigest
             {
                 Varint.Write(Ages.TryGetValue(lineage.Id, out uint age) ? age + 1 : 0, output);
             }
+        }
+
+        if (StoreId != 0)
+        {
+            Varint.WriteFixed(StoreId, sizeof(ulong), output);
+            Varint.Write((ulong)Math.Max(WallTime, 0), output);
+        }
+
+        if (LastRun is { } run)
+        {
+            Varint.WriteFixed(run.StoreId, sizeof(ulong), output);
+            Varint.Write(run.SeenAt, output);
+            Varint.Write(run.EndedAt, output);
         }
     }
 
@@ -152,9 +186,22 @@ internal sealed class StoreDigest
         ulong flags = parts.Rest.IsEmpty ? 0 : parts.Fixed(sizeof(byte));
         digest.IsTentative = version == TentativeVersion;
         digest.SawNoStore = (flags & SawNoStoreFlag) != 0;
+        digest.WithholdsWork = (flags & WithholdsWorkFlag) != 0;
+        digest.MayBeBehind = (flags & MayBeBehindFlag) != 0;
         if ((flags & AgesFlag) != 0)
         {
             digest.ReadAges(ref parts);
+        }
+
+        if ((flags & StoreIdFlag) != 0)
+        {
+            digest.StoreId = parts.Fixed(sizeof(ulong));
+            digest.WallTime = (long)parts.Number(long.MaxValue);
+        }
+
+        if ((flags & LastRunFlag) != 0)
+        {
+            digest.LastRun = new LastRun(parts.Fixed(sizeof(ulong)), parts.Number(), parts.Number());
         }
 
         return parts.IsDamaged ? null : digest;

@@ -43,7 +43,7 @@ internal sealed class StoreSearch(
             _asked.Add(digest.Node);
         }
 
-        if (digest?.Floor <= Math.Max(writer.Floor, eventState.TimeMin))
+        if (digest?.Floor <= Math.Max(writer.OfferedFloor, eventState.TimeMin))
         {
             RecordComparison(now);
         }

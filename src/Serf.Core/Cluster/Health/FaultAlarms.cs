@@ -64,6 +64,7 @@ internal sealed class FaultAlarms(List<MemberInfo> members, SortedDictionary<str
             Alarm.QueueFilesFull => With(
                 $"Queue {alarm.Name}: no room on {nodes}, so large jobs are refused", QueueRemedies.OfFullFileStore),
             Alarm.ReloadFailed => With($"The configuration of {nodes} is not in effect", Remedies.OfReload),
+            Alarm.NoStore => With($"{nodes} {verb} running without an event store", Remedies.OfMissingStore),
             Alarm.PingsLost => With($"Over 10% of the pings from {nodes} are lost", Remedies.OfLostPings),
             Alarm.EventsLost => With($"Events were lost on {nodes}", Remedies.OfLostEvents),
             Alarm.HandlerHangs => With($"The handler for {alarm.Name} hangs on {nodes}", Remedies.OfHangingHandler),

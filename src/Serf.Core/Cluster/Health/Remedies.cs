@@ -16,6 +16,9 @@ internal static class Remedies
     public const string OfLostPings =
         "Let UDP through on the gossip port in both directions, or reduce the load on that server and its network";
 
+    public const string OfMissingStore =
+        "Set event_store there to a directory that the agent can write, or to off, and restart the agent";
+
     public const string OfLostEvents = "Read the agent's log. A member that is down may still bring the events. "
         + "Otherwise send them again if they are needed. This ends when all have arrived, or after 10 minutes";
 

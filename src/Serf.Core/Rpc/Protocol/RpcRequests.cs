@@ -46,12 +46,16 @@ internal record struct PublishToRequest(
     /// <inheritdoc cref="EventRequest.Key"/>
     public ByteString Key { get; set; }
 
+    /// <inheritdoc cref="EventRequest.IsPaced"/>
+    public bool IsPaced { get; set; }
+
     public readonly EventRequest Event => new(Name, Payload, Coalesce, Lifetime)
     {
         Target = new EventTarget(FilterNodes ?? [], FilterTags ?? Tags.Empty),
         IsAwaited = IsAwaited,
         IsChained = IsChained,
         IsChecked = IsChecked,
+        IsPaced = IsPaced,
         Key = Key,
     };
 
@@ -74,6 +78,7 @@ internal record struct PublishToRequest(
         Key = fields.Includes(!Key.IsEmpty) ? fields.Text(9, "Key"u8, Key) : default;
         Lifetime = fields.Number(3, "Lifetime"u8, Lifetime);
         Name = fields.Text(0, "Name"u8, Name);
+        IsPaced = fields.Flag(10, "Paced"u8, IsPaced, isOptional: true);
         Payload = fields.Bytes(1, "Payload"u8, Payload);
     }
 }

@@ -28,11 +28,6 @@ namespace Serf.Rpc.Server;
 /// </summary>
 internal interface IClientAgent : IJobsHost
 {
-    /// <summary>
-    /// Other commands wait for the reply to a plain event, as in HashiCorp Serf, although the event waits for a store.
-    /// </summary>
-    bool KeepsReplyOrder => false;
-
     IMetrics Metrics => NoMetrics.Instance;
 
     /// <summary>Why health checks fail: the node is not ready, or has restarted and reaches no member.</summary>

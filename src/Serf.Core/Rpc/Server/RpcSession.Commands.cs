@@ -159,7 +159,9 @@ internal sealed partial class RpcSession
             }
         });
         isLate = true;
-        holdsCommands = _isReplyDue && _agent.KeepsReplyOrder && request is { IsChecked: false, IsChained: false };
+
+        // A client of the original expects its replies in order, although a plain event waits for the store.
+        holdsCommands = _isReplyDue && request is { IsChecked: false, IsChained: false };
         _isReplyDue = false;
         if (holdsCommands)
         {

@@ -66,7 +66,7 @@ internal sealed partial class RpcSession : RpcConnection, IClientSession
     // The agent had no room for the client's last event. It decides that before it takes the next request.
     private bool _wasEventTooMany;
 
-    // Events that later commands wait for (IClientAgent.KeepsReplyOrder), and whether a command does so now.
+    // Plain events that later commands wait for, and whether a command does so now.
     private int _unansweredCount;
     private bool _awaitsEvents;
 

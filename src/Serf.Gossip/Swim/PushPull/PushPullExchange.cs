@@ -43,7 +43,13 @@ internal sealed class PushPullExchange(
             return StateMerge.Undecodable;
         }
 
-        streams.RecordReflection(stream.Peer);
+        // A list of join addresses may include this node's own. The layer above must not take that for a peer.
+        if (streams.TryRecordReflection(stream.Peer))
+        {
+            SendState(stream, header.Join, isForItself: true);
+            return null;
+        }
+
         _served = stream;
         _servedUserSize = (int)header.UserStateSize;
         SendState(stream, header.Join);
@@ -108,10 +114,15 @@ internal sealed class PushPullExchange(
     }
 
     /// <summary>Sends a record of every member, and the state of the layer above.</summary>
-    private void SendState(SwimStream stream, bool isJoin)
+    /// <param name="isForItself">The state of the layer above is left out.</param>
+    private void SendState(SwimStream stream, bool isJoin, bool isForItself = false)
     {
         _userState.Clear();
-        node.Observer.WriteLocalState(isJoin, _userState);
+        if (!isForItself)
+        {
+            node.Observer.WriteLocalState(isJoin, _userState);
+        }
+
         using ByteBuffer output = new();
         GossipStreamWriter writer = streams.BeginMessage(
             stream, output, (int)node.Members.RecordSize + _userState.Length);

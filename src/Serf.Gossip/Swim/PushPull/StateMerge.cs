@@ -31,6 +31,11 @@ internal sealed class StateMerge(
         // Two compared states without a difference have no versions to check.
         bool isEmpty = stream.IsCompared && header.NodeCount == 0;
         string? error = isEmpty ? null : FindError(reader, header.NodeCount, isJoin);
+        if (error is null && !stream.IsCompared && header.UserStateSize > 0 && header.UserStateSize <= state.Length)
+        {
+            error = node.Observer.RejectState(state[^(int)header.UserStateSize..]);
+        }
+
         node.OwnMetaAtPeer = null;
         for (long index = 0; index < header.NodeCount && error is null; index++)
         {

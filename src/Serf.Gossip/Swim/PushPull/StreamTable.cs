@@ -183,12 +183,20 @@ internal sealed class StreamTable(SwimContext node) : SwimPart(node)
 
     /// <summary>Marks the exchange whose other end is <paramref name="peer"/>: this node has reached
     /// itself.</summary>
-    public void RecordReflection(in NodeAddress peer)
+    /// <returns>False if there is no such exchange.</returns>
+    public bool TryRecordReflection(in NodeAddress peer)
     {
+        bool isFound = false;
         foreach (SwimStream stream in _all.Values)
         {
-            stream.IsToItself |= !stream.Local.IsNone && stream.Local == peer;
+            if (!stream.Local.IsNone && stream.Local == peer)
+            {
+                stream.IsToItself = true;
+                isFound = true;
+            }
         }
+
+        return isFound;
     }
 
     /// <summary>Sends one whole message.</summary>

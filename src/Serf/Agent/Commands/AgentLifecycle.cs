@@ -216,7 +216,7 @@ internal sealed class AgentLifecycle(
             if (notice.Kind is AgentNoticeKind.Interrupt or AgentNoticeKind.Terminate)
             {
                 agent.ReloadRequests.Close();
-                LeaveStored(agent, options);
+                agent.LeaveStored();
                 FinishJobs(agent);
             }
 
@@ -245,17 +245,6 @@ internal sealed class AgentLifecycle(
                 default:
                     break;
             }
-        }
-    }
-
-    // In HashiCorp Serf, handlers go on while the node leaves. So they do for a user who has not asked for more.
-    private static void LeaveStored(SerfAgent agent, AgentOptions options)
-    {
-        bool isPlain = agent.HasStore && !agent.HasConfiguredStore && !options.TakesJobs
-            && !options.Config.Has(Settings.RunSigners);
-        if (!isPlain)
-        {
-            agent.Handlers.LeaveStored();
         }
     }
 
@@ -312,7 +301,7 @@ internal sealed class AgentLifecycle(
 
         // The other handlers were also running during the wait for jobs, so that time counts.
         Instant end = _grace.HasBegun ? _grace.HandlersEnd : Instant.Max(
-            Instant.Min(_handlersEndAt, MonotonicClock.Now + EndTime(isLong: agent.HasConfiguredStore)),
+            Instant.Min(_handlersEndAt, MonotonicClock.Now + EndTime(isLong: agent.HasStore)),
             MonotonicClock.Now + TimeSpan.FromMilliseconds(HandlerDrainMillisecondsMax));
 
         // As in HashiCorp Serf, handlers outlive the agent, unless it is PID 1. With an event store, wait for

@@ -7,6 +7,7 @@ using Serf.Agent.Discovery;
 using Serf.Agent.Handlers;
 using Serf.Agent.Signing;
 using Serf.Agent.State;
+using Serf.Agent.Store;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
@@ -72,9 +73,10 @@ internal sealed record AgentOptions
     public bool TakesJobs =>
         EventHandlers.Any(static rule => rule.Filter.IsForJobs);
 
-    /// <summary>The names of the <c>one:</c> handlers.</summary>
-    public List<ByteString> QueueNames =>
-        [.. EventHandlers.Where(static rule => rule.Filter.IsForJobs).Select(static rule => rule.Filter.Name)];
+    /// <summary>Why the agent does not run without an event store; null if it does.</summary>
+    public string? NeedOfStore => TakesJobs ? "one: handlers need an event store"
+        : Config.Has(Settings.RunSigners) ? "run_signers needs an event store"
+        : null;
 
     /// <summary>With a key, the node would still send or accept plaintext.</summary>
     public bool AllowsPlaintext =>
@@ -86,14 +88,10 @@ internal sealed record AgentOptions
 
     public bool RejoinsAfterLeave => Get(Settings.RejoinAfterLeave) || Lifetime == NodeLifetime.Lasting;
 
-    public Signers Signers
+    public Signers Signers => field ??= new(Get(Settings.Signers))
     {
-        get => field ??= new(Get(Settings.Signers))
-        {
-            OfCommands = Get(Settings.RunSigners).Select(Signer.Of).ToList(),
-        };
-        private init;
-    }
+        OfCommands = Get(Settings.RunSigners).Select(Signer.Of).ToList(),
+    };
 
     /// <summary>The keys in <see cref="Signers"/>, with the files that list them.</summary>
     public List<SignerListing> SignerListings { get; init; } = [];
@@ -189,24 +187,6 @@ internal sealed record AgentOptions
         }
     }
 
-    /// <summary>For an agent whose default store is unusable. It also takes the store out of these options.</summary>
-    /// <returns>The options without what needs a store.</returns>
-    public AgentOptions WithoutStore(Action<string> warn)
-    {
-        if (TakesJobs || Config.Has(Settings.RunSigners))
-        {
-            warn("Without an event store, this agent runs no one: handlers and no commands of 'serf run'");
-        }
-
-        Config.DefaultStore = "";
-        Config.Remove(Settings.RunSigners);
-        return this with
-        {
-            EventHandlers = [.. EventHandlers.Where(static rule => !rule.Filter.IsForJobs)],
-            Signers = new(Get(Settings.Signers)),
-        };
-    }
-
     public RetryJoinOptions ToRetryJoinOptions() =>
         new(RetryJoin, Get(Settings.ReplayOnJoin), Get(Settings.RetryInterval), Get(Settings.RetryCountMax))
         {
@@ -239,6 +219,7 @@ internal sealed record AgentOptions
         ReplaysOnJoin = Config.Get(Settings.ReplayOnJoin),
         ExpectsPeers = Config.Has(Settings.StartJoin) || Config.Has(Settings.RetryJoin),
         JoinHash = HashOf([.. StartJoin, .. RetryJoin]),
+        TakesWorkAlong = Get(Settings.TakeAlong),
         JoinAddressCount =
             new HashSet<string>([.. Get(Settings.StartJoin), .. Get(Settings.RetryJoin)]).Count,
         HasSeeds = Config.Has(Settings.StartJoin) || Config.Has(Settings.RetryJoin),
@@ -354,7 +335,8 @@ internal sealed record AgentOptions
         }
         else if (!config.ReplaysAtEachStart && machine.DefaultStores() is { Length: > 0 } parent)
         {
-            config.DefaultStore = $"{parent}/{DefaultStore.NameOf(config.Get(Settings.NodeName))}";
+            string first = $"{parent}/{DefaultStore.NameOf(config.Get(Settings.NodeName))}";
+            config.DefaultStore = StoreOwner.Of(config).FindStore(first);
         }
     }
 

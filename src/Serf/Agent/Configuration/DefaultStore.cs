@@ -16,6 +16,8 @@ internal static class DefaultStore
     // A file system allows 255 bytes.
     private const int NameSizeMax = 128;
 
+    private const string InHome = "/.local/state/serf/stores";
+
     /// <summary>The directory that has the default stores of this process's user.</summary>
     /// <param name="variable">Returns the value of an environment variable, or null.</param>
     /// <returns>Empty if the user has no home directory.</returns>
@@ -27,16 +29,33 @@ internal static class DefaultStore
             return unit.TrimEnd('/') + "/stores";
         }
 
+        string? home = variable("HOME") is ['/', ..] given ? given.TrimEnd('/') : null;
+        bool isForeignHome = home is not null && IsForeign(home + "/");
+
+        // Under sudo, the variables may be those of the caller, who could not use what root creates in that home.
+        bool isCallersHome = isForeignHome && Libc.OwnUser() == 0;
         if (variable("XDG_STATE_HOME") is ['/', ..] state)
         {
-            return state.TrimEnd('/') + "/serf/stores";
+            string named = state.TrimEnd('/') + "/serf/stores";
+            if (!isCallersHome || !named.StartsWith(home + "/", StringComparison.Ordinal) || IsOwn(named))
+            {
+                return named;
+            }
         }
 
-        // Under sudo, HOME may be that of the caller, who could not use a directory that root creates there.
-        string? home = variable("HOME") is ['/', ..] given && !IsForeign(given)
-            ? given
-            : PasswordFile.HomeOf($"{Libc.OwnUser()}");
-        return home is null ? "" : home.TrimEnd('/') + "/.local/state/serf/stores";
+        if (home is not null && !isForeignHome)
+        {
+            return home + InHome;
+        }
+
+        string ofAccount = PasswordFile.HomeOf($"{Libc.OwnUser()}") is { } own ? own.TrimEnd('/') + InHome : "";
+        if (home is null || isCallersHome || Libc.CheckAccess(home + "/", Libc.AccessDirectory) != 0)
+        {
+            return ofAccount;
+        }
+
+        // Release 2.0 used no home of another owner, and its stores may have work.
+        return IsOwn(ofAccount) && !IsOwn(home + InHome) ? ofAccount : home + InHome;
     }
 
     /// <summary>The path exists, and belongs to another user.</summary>
@@ -58,4 +77,6 @@ internal static class DefaultStore
             ? name.ToString()
             : $"{name.ToString(0, NameSizeMax)}+{EventId.Of(0, bytes, []).Hash:x16}";
     }
+
+    private static bool IsOwn(string path) => Libc.TryStat(path, out FileStat stat) && stat.User == Libc.OwnUser();
 }

@@ -378,8 +378,9 @@ internal static class Settings
     public static readonly DurationSetting EventStoreAge = new("event_store_age", Events)
     {
         Default = TimeSpan.FromDays(7),
-        Help = "The event store keeps an event for at least this long after this node receives it, unless the store "
-            + "is full. A quiet cluster can keep events for months; to skip old ones, set `handler_max_age`.",
+        Help = "How long the event store keeps an event after this node receives it, unless the store is full. At most "
+            + "a day later, its payload and output are deleted, and nodes that return no longer get it. Unfinished "
+            + "jobs, deploys, and events that wait for this node's handlers stay.",
     };
 
     public static readonly SizeSetting FileStoreSize = new("file_store_size", Events)
@@ -553,6 +554,13 @@ internal static class Settings
         Flag = "rejoin",
         Help = "Rejoin from the snapshot even after a leave.",
         WrongNames = ["rejoin_on_leave"],
+    };
+
+    public static readonly BoolSetting TakeAlong = new("take_along", Joining)
+    {
+        Flag = "take-along",
+        Help = "Take the jobs, deploys and kept events in the event store along into another cluster. Without this, "
+            + "such a join fails.",
     };
 
     public static readonly BoolSetting DisableNameResolution = new("disable_name_resolution", Node)

@@ -67,19 +67,22 @@ internal sealed class CheckpointDirectory(string directory, ulong end, ILog log)
         }
     }
 
-    /// <summary>Makes every handler a new one. Before any is opened.</summary>
-    public void RemoveAll()
+    /// <returns>The first position that a handler has not finished; the highest number if there is none.</returns>
+    public ulong FirstUnfinished()
     {
         List<string> names = [];
         _ = Libc.ListDirectory(directory, names);
-        foreach (string name in names)
+        ulong first = ulong.MaxValue;
+        foreach (string name in names.FindAll(static one => one.StartsWith(Prefix, StringComparison.Ordinal)))
         {
-            if (name[..(name.IndexOf('-', StringComparison.Ordinal) + 1)] is Prefix or CopyPrefix or RemovedPrefix
-                or IdlePrefix)
+            HandlerProgress progress = new();
+            if (progress.TryRead(ReadProgress(Path.Join(directory, name))))
             {
-                Libc.RemoveFile(Path.Join(directory, name));
+                first = Math.Min(first, progress.First);
             }
         }
+
+        return first;
     }
 
     public List<SavedApplication> FindApplications()

@@ -92,6 +92,7 @@ internal sealed partial class HandlerLoop
                 && (queue.OptionsFor(run).Timeout?.TotalMilliseconds ?? timeoutMilliseconds) > 0,
             WithFiles = queue.Claim?.Event.Id,
             Queues = queue is { IsSupplied: true, SlotNumber: 0 } ? queue.Source?.Names : null,
+            Needs = queue.Stored is { } stored ? ([.. queue.Filters], stored.FirstNeeded) : null,
         });
     }
 

@@ -67,10 +67,8 @@ internal sealed class HandlerRunner : IAgentHandlers, IDisposable
     /// <summary>
     /// Gives each handler a checkpoint in the event store. Before the first <see cref="Configure"/>.
     /// </summary>
-    /// <param name="isDefault">See <see cref="HandlerTable.HasDefaultStore"/>.</param>
-    public void UseStore(CheckpointDirectory checkpoints, bool isDefault = false)
+    public void UseStore(CheckpointDirectory checkpoints)
     {
-        Loop.Table.HasDefaultStore = isDefault;
         Loop.Table.Checkpoints = checkpoints;
         Loop.Scheduler.StoredEnd = checkpoints.End;
         _inbox.End = checkpoints.End;
@@ -144,6 +142,17 @@ internal sealed class HandlerRunner : IAgentHandlers, IDisposable
         Start();
     }
 
+    /// <summary>Drops old output files. Any thread.</summary>
+    /// <param name="time">Milliseconds since 1970.</param>
+    public void RemoveOutputsBefore(long time)
+    {
+        // An agent that has never run anything needs no handler thread.
+        if (Loop.Outputs.HasDirectory)
+        {
+            Do(_ => Loop.Outputs.RemoveBefore(time));
+        }
+    }
+
     /// <inheritdoc/>
     public void OnStoreSynced() => _inbox.Post(() => Loop.Scheduler.Checkpoints.OnStoreSynced());
 
@@ -163,7 +172,12 @@ internal sealed class HandlerRunner : IAgentHandlers, IDisposable
     /// The agent is about to exit. Handlers receive no more events from the store, and runs killed by the
     /// same signal are treated as stopped with the agent. Any thread.
     /// </summary>
-    public void LeaveStored() => _inbox.Post(() => Loop.Scheduler.LeavesStored = true);
+    /// <param name="onLeft">Runs on the thread of the handlers then.</param>
+    public void LeaveStored(Action? onLeft = null) => _inbox.Post(() =>
+    {
+        Loop.Scheduler.LeavesStored = true;
+        onLeft?.Invoke();
+    });
 
     /// <inheritdoc/>
     public void BeginLeave(Action<JobLease> onJob, Action<EventId> onCommand)

@@ -15,7 +15,9 @@ namespace Serf.Agent.Health;
 /// Finds what is wrong with this agent, for its summary (<c>docs/protocol/alarms.md#faults-of-one-node</c>). On the
 /// node thread.
 /// </summary>
-internal sealed class AgentFaults(ProgramHost host, LiveSettings settings, AgentMetrics metrics) : ILoopTimer
+/// <param name="storeError">Why the agent runs without its default store; null if it does not.</param>
+internal sealed class AgentFaults(ProgramHost host, LiveSettings settings, AgentMetrics metrics, string? storeError)
+    : ILoopTimer
 {
     private const long RunMillisecondsMax = 10 * 60_000;
 
@@ -52,6 +54,11 @@ internal sealed class AgentFaults(ProgramHost host, LiveSettings settings, Agent
         {
             string reason = result == ReloadReply.Partial ? "was incomplete" : "has failed";
             faults.Add(new(Alarm.ReloadFailed, reason: "the last reload " + reason));
+        }
+
+        if (storeError is not null)
+        {
+            faults.Add(new(Alarm.NoStore, reason: storeError));
         }
 
         _trends.AddTo(faults, now);

@@ -104,19 +104,12 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
             AgentOptions options = AgentOptions.Load(arguments, AgentMachine.Local);
             GossipKeys.CheckSigners(options, keys);
             SharedQueues.ThrowIfAdded(current.Config, options.Config);
-            if (agent.HasLostStore)
-            {
-                return options.WithoutStore(warning => log.Write(LogLevel.Warn, "agent: " + warning));
-            }
-
-            if (agent.HasStore || !(options.TakesJobs || options.Config.Has(Settings.RunSigners)))
+            if (agent.HasStore || options.NeedOfStore is not { } need)
             {
                 return options;
             }
 
-            _errors.Add(
-                (options.TakesJobs ? "one: handlers need" : "run_signers needs")
-                + " an event store; set one and restart");
+            _errors.Add(need + "; set one and restart");
             log.Console.Error($"{Failure}: {_errors[0]}");
         }
         catch (SerfException exception)

@@ -1,9 +1,9 @@
 using System;
 using System.Collections.Generic;
+using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Agent.Handlers;
-using Serf.Cluster;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Repair;
@@ -26,11 +26,9 @@ internal sealed class AgentStore : HostStore
     // Results that arrive within this time are batched into one write.
     private const int GatherMilliseconds = 2;
 
-    private const string MachineIdPath = "/etc/machine-id";
-    private const int MachineIdSize = 32;
-
     private readonly StoreDirectory _directory;
     private readonly WorkerThread<StoreWork> _thread;
+    private readonly UnusedStores _unused;
     private NodeLoop? _loop;
 
     // Records that wait for the disk. They are written as one batch.
@@ -44,11 +42,22 @@ internal sealed class AgentStore : HostStore
         ILog log = store.Options.IsDefault ? new DiskErrorFilter(agentLog, store) : agentLog;
         _directory = directory;
         _thread = new WorkerThread<StoreWork>("events", Handle);
+        _unused = new UnusedStores(
+            DefaultStore.ParentOf(Environment.GetEnvironmentVariable), store.Options.AgeMax, agentLog);
+        store.Aged += _ => SweepUnused();
         Checkpoints = new CheckpointDirectory(path, store.End, log);
-        if (store.IsDisplaced)
+        if (store.UnsavedEnd > 0)
         {
-            log.Write(LogLevel.Info, "agent: The event store is from another machine or port, so handlers begin anew");
-            Checkpoints.RemoveAll();
+            ulong finishedEnd = Math.Clamp(Checkpoints.FirstUnfinished(), store.End, store.UnsavedEnd);
+            store.UnrunCount = store.UnsavedEnd - finishedEnd;
+        }
+
+        if (store.UnrunCount > 0)
+        {
+            agentLog.Write(
+                LogLevel.Warn,
+                $"agent: Up to {store.UnrunCount} events are lost: they waited for a handler, and the disk had not "
+                + "taken them when the last agent ended");
         }
 
         Votes = new VoteStore(
@@ -72,15 +81,19 @@ internal sealed class AgentStore : HostStore
         {
             throw Settings.EventStore.Reject(Prefix + reason);
         }
+
+        if (path.Length == 0 && options.NeedOfStore is { } need
+            && StoreDirectory.ProbeDefault(options.Config.DefaultStore) is { } error)
+        {
+            throw RefusalOfDefault(error, need);
+        }
     }
 
-    /// <param name="port">The gossip port that is configured.</param>
     /// <param name="reportWait">Gets a line for the operator if the previous agent still has the store.</param>
     /// <param name="error">Why the default store cannot be used; otherwise null.</param>
-    /// <returns>Null if the agent runs without a store.</returns>
+    /// <returns>Null if the agent runs without a store. The options then have no path for one either.</returns>
     /// <exception cref="SerfException">The text for the line <c>Error creating Serf: </c>.</exception>
-    public static AgentStore? Open(
-        AgentOptions options, ushort port, ILog log, Action<string> reportWait, out string? error)
+    public static AgentStore? Open(AgentOptions options, ILog log, Action<string> reportWait, out string? error)
     {
         error = null;
         if (options.Config.ReplaysAtEachStart)
@@ -99,8 +112,9 @@ internal sealed class AgentStore : HostStore
         try
         {
             StoreDirectory.AwaitStoppingAgent(path, reportWait);
-            directory = isDefault ? StoreDirectory.OpenDefault(path) : new StoreDirectory(path);
-            EventStore store = StoreLoader.Open(directory, OptionsOf(options, isDefault, port), log);
+            directory = isDefault ? OpenDefault(options.Config) : new StoreDirectory(path);
+            path = options.Config.StorePath;
+            EventStore store = StoreLoader.Open(directory, OptionsOf(options, isDefault), log);
             directory.Restored = file =>
             {
                 log.Write(LogLevel.Err, $"serf: Event store: {file} was deleted and has been rewritten");
@@ -116,7 +130,18 @@ internal sealed class AgentStore : HostStore
         catch (SerfException exception)
         {
             directory?.Dispose();
-            error = isDefault ? exception.Message : throw Settings.EventStore.Reject(Prefix + exception.Message);
+            if (!isDefault)
+            {
+                throw Settings.EventStore.Reject(Prefix + exception.Message);
+            }
+
+            if (options.NeedOfStore is { } need)
+            {
+                throw RefusalOfDefault(exception.Message, need);
+            }
+
+            error = exception.Message;
+            options.Config.DefaultStore = "";
             log.Write(
                 LogLevel.Warn,
                 $"agent: Running without an event store: {error}. Set event_store to a directory, or to off");
@@ -128,6 +153,11 @@ internal sealed class AgentStore : HostStore
     {
         _loop = loop;
         _thread.Start();
+        Run((_, _) =>
+        {
+            SweepUnused();
+            return null;
+        });
     }
 
     public override void Run(StoreWork work) => _thread.Add(work);
@@ -163,26 +193,49 @@ internal sealed class AgentStore : HostStore
         }
     }
 
-    private static StoreOptions OptionsOf(AgentOptions options, bool isDefault, ushort port) => new()
+    private static SerfException RefusalOfDefault(string error, string need) => new(Prefix + error)
+    {
+        Hint = $"Set event_store to a directory that only this agent writes, because {need}",
+    };
+
+    private static StoreOptions OptionsOf(AgentOptions options, bool isDefault) => new()
     {
         Node = ByteString.FromText(options.Get(Settings.NodeName)),
         IsDefault = isDefault,
-        Machine = isDefault ? FingerprintOfMachine() ^ port : 0,
         SizeMax = options.Get(Settings.EventStoreSize),
         AgeMax = options.Get(Settings.EventStoreAge),
         OnPieceLoaded = new GarbageLimit().Enforce,
     };
 
-    private static ulong FingerprintOfMachine()
+    private static StoreDirectory OpenDefault(AgentConfig config)
     {
+        StoreOwner owner = StoreOwner.Of(config);
+        string path = config.DefaultStore;
         try
         {
-            return RecordFile.Read(MachineIdPath, MachineIdSize) is { Length: > 0 } id ? EventId.Of(0, id, []).Hash : 0;
+            StoreDirectory directory = StoreDirectory.OpenDefault(path);
+            owner.Claim(directory);
+            return directory;
         }
-        catch (SerfException)
+        catch (SerfException) when (StoreDirectory.IsInUse(path))
         {
-            return 0;
+            // Another agent has started at the same moment, and claims the directory meanwhile.
+            StoreDirectory.AwaitEndingAgent(path);
+            string node = config.Get(Settings.NodeName);
+            config.DefaultStore = owner.FindStore(Path.Join(Path.GetDirectoryName(path), DefaultStore.NameOf(node)));
+            if (config.DefaultStore == path)
+            {
+                throw;
+            }
+
+            return OpenDefault(config);
         }
+    }
+
+    private void SweepUnused()
+    {
+        UnusedStores.RecordUse(_directory, Events.Options);
+        _unused.Sweep(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
     }
 
     // A vote does not wait for a sync of the events.
@@ -235,7 +288,7 @@ internal sealed class AgentStore : HostStore
         if (_thread.IsLastBatch)
         {
             _ = WriteNotes();
-            _ = Events.Sync();
+            Events.Close();
             _directory.Dispose();
         }
 

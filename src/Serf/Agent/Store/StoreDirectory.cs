@@ -14,9 +14,10 @@ namespace Serf.Agent.Store;
 /// <summary>The files of an event store. While it is open, no other agent can use the directory.</summary>
 internal sealed class StoreDirectory : IStoreDirectory, IDisposable
 {
+    public const string LockFile = "lock";
+
     private const uint DirectoryMode = 0x1C0; // rwx------
     private const uint FileMode = 0x180; // rw-------
-    private const string LockFile = "lock";
     private const int OpenCountMax = 3;
 
     // Longer than a stopping agent waits for its handlers and its disk, and shorter than systemd waits for a start.
@@ -58,9 +59,9 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
     /// <exception cref="SerfException">The directory cannot be used.</exception>
     public static StoreDirectory OpenDefault(string path)
     {
-        if (path.Length == 0)
+        if (RefusalOfPlace(path) is { } reason)
         {
-            throw new SerfException("the user has no home directory");
+            throw new SerfException(reason);
         }
 
         for (int end = path.IndexOf('/', 1); end > 0; end = path.IndexOf('/', end + 1))
@@ -72,14 +73,28 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
             }
         }
 
-        // Its owner could put events there for this user's handlers.
-        if (DefaultStore.IsForeign(path))
-        {
-            throw new SerfException($"{path} belongs to another user");
-        }
-
         AwaitEndingAgent(path);
         return new StoreDirectory(path);
+    }
+
+    /// <param name="path">Empty if there is no place for a default store.</param>
+    /// <returns>Why this user cannot have that default store, or null. It creates nothing.</returns>
+    public static string? ProbeDefault(string path)
+    {
+        if (RefusalOfPlace(path) is { } reason)
+        {
+            return reason;
+        }
+
+        string existing = path;
+        while (Libc.CheckAccess(existing) == Libc.ErrorNotFound && Path.GetDirectoryName(existing) is { } parent)
+        {
+            existing = parent;
+        }
+
+        // With the dot, a file in place of a directory is an error too.
+        int error = Libc.CheckAccess(existing + "/.", Libc.AccessDirectory);
+        return error == 0 ? null : $"create {path}: {Errno.Text(error)}";
     }
 
     /// <summary>Waits briefly for an agent that was killed, or that has left and is about to stop.</summary>
@@ -128,6 +143,9 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
 
     /// <summary>Makes the lock a shared one, which still keeps other agents out, but tells them to wait.</summary>
     public void AnnounceStop() => _ = Libc.LockShared(_lock);
+
+    /// <summary>Overwrites the start of the lock file. Only the first write needs disk space.</summary>
+    public void WriteLockFile(ReadOnlySpan<byte> content) => _ = Libc.WriteAt(_lock, 0, content);
 
     public string PathOf(string file) => Path.Join(_path, file);
 
@@ -234,7 +252,19 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
         Close(ref _lock);
     }
 
-    private static bool HasStoppingAgent(string path)
+    private static string? RefusalOfPlace(string path)
+    {
+        if (path.Length == 0)
+        {
+            return "the user has no home directory";
+        }
+
+        // Its owner could put events there for this user's handlers.
+        return DefaultStore.IsForeign(path) ? $"{path} belongs to another user" : null;
+    }
+
+    /// <summary>Whether an agent holds this event store after <see cref="AnnounceStop"/>.</summary>
+    public static bool HasStoppingAgent(string path)
     {
         int descriptor = Libc.OpenFile(Path.Join(path, LockFile), Libc.OpenReadWrite);
         bool isShared = descriptor >= 0

@@ -32,7 +32,7 @@ internal static class EventLines
             check.WarnIfUnhandled(members);
         }
 
-        EventRequest template = call.Request() with { Coalesce = false, IsChecked = true };
+        EventRequest template = call.Request() with { Coalesce = false, IsChecked = true, IsPaced = true };
         options.Sign.WarnOfRefusals(context, client, template);
         LineReader reader = new(context, options.EndsWithNul.Value);
         LineSender sender = new(context, client, reader, template, options.Sign)

@@ -59,7 +59,7 @@ internal sealed class InviteRegistry(
         AgentOptions options, Func<Protection> signers, Keyring? keyring, ProgramHost program, ILog log)
     {
         string path = options.Config.Has(Settings.KeyringFile) ? options.Get(Settings.KeyringFile) + InviteFile.Suffix
-            : options.Config.ConfiguredStore is { Length: > 0 } store ? store + "/invites"
+            : options.Config.StorePath is { Length: > 0 } store ? store + "/invites"
             : "";
         InviteFile? file = keyring is null || path.Length == 0
             ? null

@@ -187,7 +187,7 @@ internal sealed record TokenAdmission(InviteToken Token, string KeyringPath)
             "Invalid join token: it is incomplete. Copy it again, or run 'serf invite' on a member for a new one");
     }
 
-    // The agent's own settings win. Commands need a configured event store, which the start does not go without.
+    // The agent's own settings win. Commands need an event store.
     private static void AdoptAll(AgentConfig sent, AgentConfig config)
     {
         Adopt(Settings.Label);
@@ -201,7 +201,7 @@ internal sealed record TokenAdmission(InviteToken Token, string KeyringPath)
             Adopt(Settings.JoinNoSigners);
         }
 
-        if (config.ConfiguredStore.Length > 0 && !config.Get(Settings.JoinNoSigners))
+        if (!config.IsStoreOff && !config.Get(Settings.JoinNoSigners))
         {
             Adopt(Settings.RunSigners);
         }

@@ -46,6 +46,30 @@ public sealed class OutputStoreTests : IDisposable
     }
 
     [Fact]
+    public void Old_files_are_removed_unless_their_run_goes_on()
+    {
+        OutputStore store = Open(hasDisk: true);
+        EventId recent = new(8, 1);
+        EventId running = new(9, 1);
+        foreach (EventId id in new[] { _id, recent, running })
+        {
+            store.Append(id, _run, "secret"u8, isKept: true);
+        }
+
+        store.Close(_id, _run);
+        store.Close(recent, _run);
+        string[] files = [.. Directory.GetFiles(_folder, "*", SearchOption.AllDirectories).Order()];
+        DateTimeOffset now = DateTimeOffset.UtcNow;
+        File.SetLastWriteTimeUtc(files[0], now.AddDays(-8).UtcDateTime);
+        File.SetLastWriteTimeUtc(files[2], now.AddDays(-8).UtcDateTime);
+
+        store.RemoveBefore(now.AddDays(-7).ToUnixTimeMilliseconds());
+
+        Assert.Equal([false, true, true], files.Select(File.Exists));
+        store.Remove(running);
+    }
+
+    [Fact]
     public void Ended_outputs_give_way_first_and_open_ones_keep_their_offsets()
     {
         OutputStore store = Open(hasDisk: false);

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Results.Output;
 using Serf.Linux.Interop;
+using Serf.Linux.Portable;
 using Serf.Primitives;
 
 namespace Serf.Agent.Handlers.Output;
@@ -45,6 +46,9 @@ internal sealed class OutputStore(string directory, Action<EventId> onAwaited)
     private readonly List<Entry> _onDisk = [];
     private readonly List<Entry> _inMemory = [];
     private readonly HashSet<EventId> _awaited = [];
+
+    /// <summary>Some output has been written to the disk. Any thread.</summary>
+    public bool HasDirectory => Libc.TryStat(directory, out _);
 
     /// <summary>Finds the files of earlier agents.</summary>
     public void Load()
@@ -122,6 +126,19 @@ internal sealed class OutputStore(string directory, Action<EventId> onAwaited)
         {
             _ = _short.Remove(entry) || _onDisk.Remove(entry) || _inMemory.Remove(entry);
             entry.File?.Remove();
+        }
+    }
+
+    /// <summary>Drops the files of ended runs that were last written before a time.</summary>
+    /// <param name="time">Milliseconds since 1970.</param>
+    public void RemoveBefore(long time)
+    {
+        foreach (Entry entry in _onDisk.FindAll(static one => !one.IsOpen))
+        {
+            if (Libc.TryStat($"{directory}/{entry.Id}", out FileStat stat) && stat.ChangedAt < time)
+            {
+                Remove(entry.Id);
+            }
         }
     }
 

@@ -1,0 +1,67 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Store.Replication;
+
+/// <summary>
+/// Recognises fetched events from before the start of a new node whose first peer may have been behind
+/// (<c>docs/protocol/events.md#new-nodes</c>). That peer's event clock is then too low to exclude them.
+/// </summary>
+/// <param name="hadPast">The store had been in a cluster before this start.</param>
+internal sealed class StartCutoff(NodeContext node, UserEventState eventState, bool hadPast)
+{
+    private const int SenderCountMax = 16384;
+
+    // For clocks that nobody has compared.
+    private const long MarginMilliseconds = 1000;
+
+    // After a restart of several nodes, those that know the most may come last.
+    private static readonly TimeSpan _returnTime = TimeSpan.FromMinutes(10);
+
+    // This node's start by the wall clock of each sender, so that a wrong clock excludes no new event.
+    private readonly Dictionary<uint, long> _startBySender = [];
+
+    // The same by the clock of the peer that may have been behind; null if there was none.
+    private long? _startByPeer;
+    private Instant _startedAt;
+
+    /// <summary>This node has been down, and members may have events that it has not heard of.</summary>
+    public bool MayBeBehind => hadPast && (!eventState.IsContacted || node.Swim.Now < _startedAt + _returnTime);
+
+    public void Start(Instant now) => _startedAt = now;
+
+    /// <summary>This node is new, and begins with the event clock of this peer.</summary>
+    public void Arrive(StoreDigest? peer, Instant now)
+    {
+        if (peer is { MayBeBehind: true })
+        {
+            _startByPeer = StartBy(peer.WallTime, now);
+        }
+    }
+
+    /// <param name="wallTime">A time that the sender's clock has reached.</param>
+    public void RecordClock(uint sender, long wallTime, Instant now)
+    {
+        if (_startByPeer is not null && wallTime > 0 && _startBySender.Count < SenderCountMax)
+        {
+            _startBySender[sender] = StartBy(wallTime, now);
+        }
+    }
+
+    public bool Excludes(UserEvent fetched)
+    {
+        // A new node gets its share of the waiting work. Copies have a cutoff of their own.
+        EventOrigin origin = fetched.Origin;
+        if (_startByPeer is not { } startByPeer || !fetched.IsPlain || origin.Class == EventClass.Job
+            || origin.FirstTime > 0)
+        {
+            return false;
+        }
+
+        long sentAt = origin.IsKnown ? origin.SentAt : fetched.AcceptedAt;
+        return sentAt < _startBySender.GetValueOrDefault(origin.Sender, startByPeer) - MarginMilliseconds;
+    }
+
+    private long StartBy(long wallTime, Instant now) => wallTime - (long)(now - _startedAt).TotalMilliseconds;
+}

@@ -1,0 +1,102 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Fixtures;
+using Serf.Primitives;
+using Serf.Simulation.Stores;
+using Serf.Swim;
+using Xunit;
+
+namespace Serf.Cluster.Tests.Store;
+
+/// <summary>A new node joins a seed that has been down, before the member that has the seed's missed events.</summary>
+public sealed class StartCutoffTests
+{
+    private static readonly SerfOptions _options = ClusterWorld.Plain with { ReplaysOnJoin = false };
+
+    private readonly ClusterWorld _world = new(1);
+    private readonly Dictionary<string, (MemoryDirectory Folder, NodeAddress Address)> _machines = [];
+
+    [Theory]
+    [InlineData("new", 0)]
+    [InlineData("new", 1)]
+    [InlineData("new", -1)]
+    [InlineData("member", -1)]
+    public void It_runs_only_the_events_since_its_start_whatever_the_clocks(string skewed, int hours)
+    {
+        SerfHost seed = Start("seed");
+        SerfHost member = Start("member");
+        member.Skew = TimeSpan.FromHours(skewed == "member" ? hours : 0);
+        Join(member, seed);
+        _world.Kill(seed);
+        Send(member, "old");
+        _world.Run(20);
+        _world.Kill(member);
+        seed = Start("seed");
+        SerfHost added = Start("new");
+        added.Skew = TimeSpan.FromHours(skewed == "new" ? hours : 0);
+        Join(added, seed);
+
+        // Gossip does not bring this one either.
+        member = Start("member");
+        member.Skew = TimeSpan.FromHours(skewed == "member" ? hours : 0);
+        _world.Net.PacketPasses = (_, to) => to != added;
+        Send(member, "fresh");
+        member.Join([added], ignoreOld: true);
+        _world.Run(2);
+        _world.Net.PacketPasses = (_, _) => true;
+        _world.Run(90);
+
+        Assert.Equal(["old", "fresh"], NamesOn(seed));
+        Assert.Equal(["fresh"], NamesOn(added));
+        Assert.Equal(0UL, added.Serf.LostEventCount);
+        _world.Kill(added);
+        added = Start("new");
+        Join(added, seed);
+        Assert.Empty(NamesOn(added));
+    }
+
+    [Fact]
+    public void A_new_seed_gets_every_event_since_a_restarted_member_has_joined_it()
+    {
+        SerfHost first = Start("first");
+        SerfHost second = Start("second");
+        Join(second, first);
+        Send(first, "old");
+        _world.Kill(second);
+        SerfHost seed = Start("seed");
+        Send(seed, "own");
+        Send(first, "one");
+        Send(first, "two");
+        _world.Kill(first);
+
+        second = Start("second");
+        Send(second, "early");
+        Join(second, seed);
+        Join(Start("first"), second);
+        _world.Run(90);
+
+        Assert.Equal(["one", "two"], NamesOn(seed).Where(static name => name is "old" or "one" or "two"));
+    }
+
+    private static IEnumerable<string> NamesOn(SerfHost host) =>
+        host.Delivered.OfType<UserEvent>().Select(static one => one.Name.ToString());
+
+    private SerfHost Start(string name)
+    {
+        _machines.TryAdd(name, (new(), NodeAddress.FromIPv4(0x0A010001 + (uint)_machines.Count, 7946)));
+        return _world.Add(name, _options, SwimOptions.Lan, _machines[name].Address, store: _machines[name].Folder);
+    }
+
+    private void Join(SerfHost node, SerfHost target)
+    {
+        node.Join([target], ignoreOld: true);
+        _world.Run(10);
+    }
+
+    private void Send(SerfHost node, string name)
+    {
+        node.BeginEvent(name, "");
+        _world.Run(1);
+    }
+}
