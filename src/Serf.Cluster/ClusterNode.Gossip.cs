@@ -140,6 +140,7 @@ internal abstract partial class ClusterNode : ISwimObserver
         {
             _queries.Clock.WitnessClock(view.QueryTime);
             _membership.State.Merge(view, now);
+            _departures.OnStateMerged(now);
             _operations.OnStateMerged(now);
             if (!view.Store.IsEmpty)
             {

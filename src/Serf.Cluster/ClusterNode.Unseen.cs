@@ -17,6 +17,10 @@ internal abstract partial class ClusterNode
     public void KeepMembers(IStateDirectory directory, string name, DiskRunner disk, Instant now, ulong place = 0) =>
         _membership.Persisted.Open(directory, name, disk, place, now);
 
+    /// <summary>Lets the handlers hear who went while the node was down. Call this before the start.</summary>
+    /// <inheritdoc cref="StateFile.Read" path="/exception"/>
+    public void ReportDepartures(IStateDirectory directory, DiskRunner disk) => _departures.Open(directory, disk);
+
     /// <summary>Members that are overdue, or have failed or stopped before this node's start.</summary>
     public List<MemberInfo> FailedBefore(Instant now) =>
         Absent.Listed(now).ConvertAll(name => Absent.InfoOf(name, now));

@@ -42,6 +42,7 @@ internal abstract partial class ClusterNode
     private readonly BroadcastQueues _broadcasts;
     private readonly EventDispatcher _dispatcher;
     private readonly MembershipParts _membership;
+    private readonly MissedDepartures _departures;
     private readonly UserEventParts _events;
     private readonly QueryParts _queries;
     private readonly PushPullParts _pushPull;
@@ -82,6 +83,7 @@ internal abstract partial class ClusterNode
         _broadcasts = _gossip.Broadcasts;
         _dispatcher = new EventDispatcher(_node, _members, _memberClock);
         _membership = new MembershipParts(_node, _members, _memberClock, _eventState, _gossip, _dispatcher);
+        _dispatcher.Departures = _departures = new MissedDepartures(_node, _members, Absent, _dispatcher);
         _clocks = new MemberClocks(_node, _members);
         _events = new UserEventParts(_node, _eventState, _members, Absent.Lost, _gossip, _dispatcher, store);
         _sender = _events.Processor;
@@ -295,6 +297,7 @@ internal abstract partial class ClusterNode
         _node.State = LifecycleState.Shutdown;
         Swim.Shutdown();
         _dispatcher.Flush();
+        _departures.Close();
         _operations.EndAll();
         _node.RunLaterWork(now);
         _queries.Collector.EndAll();
@@ -511,7 +514,7 @@ internal abstract partial class ClusterNode
         _parts =
         [
             _operations.Leave, _membership.Tracker, _membership.Intents, .. _reconnect.Parts, _broadcasts,
-            .. _events.Parts, _dispatcher, _gossip.LongEvents, _membership.JoinSync, .. _operations.Parts,
+            .. _events.Parts, _dispatcher, _departures, _gossip.LongEvents, _membership.JoinSync, .. _operations.Parts,
             .. _queries.Parts, .. _extensions.SelectMany(static extension => extension.PartsBeforeStore),
             _membership.Persisted, .. _events.Stored?.Parts ?? [], Files, _succession, _gossip.Peers.Transfers,
             _broadcasts.Bursts, .. _extensions.SelectMany(static extension => extension.PartsAfterStore), signed,

@@ -68,6 +68,9 @@ internal sealed record EventMarks
     /// </summary>
     public bool IgnoresSizeLimit => IsSentAgain || Role == EventRole.Closing;
 
+    /// <summary>Without a setting, the original's limit holds, because its sender plans the marks for that.</summary>
+    public bool HasSmallLimit => Command is not null || IsDeploy;
+
     /// <summary>The bytes that do not count toward the configured limit.</summary>
     public int ExemptSize => (Plan?.Size ?? 0) + (Details?.Size ?? 0);
 

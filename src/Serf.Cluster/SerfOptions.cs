@@ -98,7 +98,8 @@ internal sealed record SerfOptions
     /// <summary>Time after which an answer is sent once more, in case it was lost. Zero for never.</summary>
     public TimeSpan ResponseRepeatDelay { get; init; } = TimeSpan.FromMilliseconds(250);
 
-    public int UserEventSizeMax { get; init; } = 512;
+    /// <summary>Null for the limit of the protocol, or for the original's while that is a member.</summary>
+    public int? UserEventSizeMax { get; init; }
 
     public bool NameConflictResolution { get; init; } = true;
 

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Diagnostics;
 using Serf.Cluster.Signing;
 using Serf.Native.Front;
+using Serf.Primitives;
 
 namespace Serf.Native;
 
@@ -89,8 +90,17 @@ public sealed class SerfNodeOptions
     /// <summary>Whether other members expect this node back when it is absent.</summary>
     public MemberLifetime Lifetime { get; set; }
 
-    /// <summary>The bytes of an encoded event that this node sends: 512 by default, and at most 9,216.</summary>
-    public int EventSizeLimit { get; set; } = 512;
+    /// <summary>
+    /// The bytes of an encoded event that this node sends, at most 9,216. Unless you set it, the limit is 512 while
+    /// HashiCorp Serf is a member.
+    /// </summary>
+    public int EventSizeLimit
+    {
+        get => GivenEventSizeLimit ?? Limits.UserEventSizeMax;
+        set => GivenEventSizeLimit = value;
+    }
+
+    internal int? GivenEventSizeLimit { get; private set; }
 
     /// <summary>The bytes of an encoded query that this node sends: 1,024 by default, and at most a packet.</summary>
     public int QuerySizeLimit { get; set; } = 1024;

@@ -50,6 +50,11 @@ internal sealed class HandlerTarget : FuzzTarget
         {
             handlers = HandlerRule.Parse(specification);
         }
+        catch (SerfException exception) when (exception.Message.Contains("is no pattern", StringComparison.Ordinal))
+        {
+            FuzzException.Check(filters.Any(IsPattern), "refused as a pattern: " + exception.Message);
+            return;
+        }
         catch (SerfException exception)
         {
             FuzzException.Check(!isValid, "refused: " + exception.Message);
@@ -70,6 +75,8 @@ internal sealed class HandlerTarget : FuzzTarget
             FuzzException.Check(handlers[index].Command == specification[(equals + 1)..], "another command");
         }
     }
+
+    private static bool IsPattern(string filter) => filter.Contains(':') && filter.EndsWith('*');
 
     // The reference parser knows only the words of HashiCorp Serf.
     private static bool IsExtension(string word) =>

@@ -60,6 +60,9 @@ internal abstract class Coalescer(TimeSpan coalescePeriod, TimeSpan quiescentPer
 internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentPeriod, ISerfEffects effects)
     : Coalescer(coalescePeriod, quiescentPeriod, effects)
 {
+    // Each event that is not held searches the held names. With more of them, it delivers them all instead.
+    private const int SearchedCountMax = 256;
+
     private readonly TimeSpan _quiescentPeriod = quiescentPeriod;
     private readonly List<HeldEvents> _held = [];
     private readonly Dictionary<ByteString, HeldEvents> _byName = new(ByteString.Comparer);
@@ -128,19 +131,16 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
     /// <summary>Delivers the pending events that the sender of the given one has sent before it.</summary>
     public void ReleaseEarlierOfSender(UserEvent later)
     {
-        // An event that only just fits into a packet does not name its sender.
-        bool IsEarlier(UserEvent held) => held.LamportTime < later.LamportTime
-            && (held.Sender == later.Sender || held.Sender.IsEmpty || later.Sender.IsEmpty);
-
-        List<HeldEvents> earlier = _held.FindAll(events => events.Exists(IsEarlier));
-        earlier.Sort(static (one, other) => EventId.Compare(one[0].Id, other[0].Id));
-        foreach (HeldEvents events in earlier)
+        if (_held.Count > SearchedCountMax)
         {
-            if (events.Count > 0)
-            {
-                ReleaseBefore(events[0]);
-                Deliver(events);
-            }
+            Flush();
+            return;
+        }
+
+        while (FindFirstOfSender(later) is { } events)
+        {
+            ReleaseBefore(events[0]);
+            Deliver(events);
         }
     }
 
@@ -153,7 +153,6 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
             return null;
         }
 
-        ReleaseEarlierOfSender(first);
         ReleaseBefore(first);
         Deliver(events);
         return first;
@@ -182,7 +181,7 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
         _held.Sort(static (one, other) => EventId.Compare(one[0].Id, other[0].Id));
         foreach (HeldEvents events in _held)
         {
-            Deliver(events);
+            Pass(events);
         }
 
         _held.Clear();
@@ -190,15 +189,41 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
         _byPlainName.Clear();
     }
 
+    private HeldEvents? FindFirstOfSender(UserEvent later)
+    {
+        HeldEvents? first = null;
+        foreach (HeldEvents events in _held)
+        {
+            foreach (UserEvent held in events)
+            {
+                // An event that only just fits into a packet does not name its sender.
+                bool isOfSender = held.Sender == later.Sender || held.Sender.IsEmpty || later.Sender.IsEmpty;
+                if (isOfSender && held.LamportTime < later.LamportTime
+                    && (first is null || held.LamportTime < first[0].LamportTime))
+                {
+                    first = events;
+                }
+            }
+        }
+
+        return first;
+    }
+
+    // The earlier events of their senders go first. That may deliver these too, and empty the list.
     private void Deliver(HeldEvents events)
+    {
+        for (int index = 0; index < events.Count; index++)
+        {
+            ReleaseEarlierOfSender(events[index]);
+        }
+
+        Pass(events);
+    }
+
+    private void Pass(HeldEvents events)
     {
         foreach (UserEvent userEvent in events)
         {
-            if (userEvent.IsAwaited)
-            {
-                ReleaseEarlierOfSender(userEvent);
-            }
-
             Effects.Deliver(userEvent);
         }
 

@@ -73,7 +73,8 @@ internal sealed class CutOffDetector(NodeContext node, IMemberView members)
         return isSilent ? now : _silentUntil;
     }
 
-    private TimeSpan SilenceLimit()
+    /// <summary>The time after which the members declare a silent node failed.</summary>
+    public TimeSpan SilenceLimit()
     {
         SwimOptions options = node.Swim.Options;
         return options.ProbeInterval

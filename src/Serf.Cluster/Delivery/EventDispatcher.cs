@@ -49,6 +49,9 @@ internal sealed class EventDispatcher : NodePart
     /// <summary>Null if no extension has events of its own.</summary>
     public IDeliveryRules? Rules { get; set; }
 
+    /// <summary>Set before the start.</summary>
+    public MissedDepartures? Departures { get; set; }
+
     /// <summary>Some member events are held back, so the application does not know them yet.</summary>
     public bool HoldsMemberEvents => _members is not null && _members.Deadline != Instant.Never;
 
@@ -75,6 +78,7 @@ internal sealed class EventDispatcher : NodePart
 
     private void Deliver(MemberEvent memberEvent, Instant now)
     {
+        Departures?.OnMemberEvent(memberEvent.Members[0]);
         if (_members is null)
         {
             Node.Effects.Deliver(memberEvent);
@@ -101,7 +105,8 @@ internal sealed class EventDispatcher : NodePart
         }
         else
         {
-            if (userEvent is { IsAwaited: true, Delivery: DeliveryKind.Handlers })
+            // A sender's events keep their order. Its jobs have none, so they need not end its coalescing.
+            if (userEvent.Delivery == DeliveryKind.Handlers && (userEvent.IsAwaited || !userEvent.Marks.IsForOneNode))
             {
                 _members?.ReleaseJoins();
                 _users?.ReleaseEarlierOfSender(userEvent);

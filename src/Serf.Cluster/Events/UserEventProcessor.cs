@@ -30,6 +30,8 @@ internal sealed class UserEventProcessor(
     private static readonly TimeSpan _unwrittenDelay = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan _refusedDelay = TimeSpan.FromSeconds(1);
 
+    private readonly EventSizeLimit _limit = new(node, members);
+
     // Senders put the newest event first into a packet. The events of one packet wait here, to be delivered
     // in the order of their times.
     private readonly List<Arrival> _arrivals = [];
@@ -425,7 +427,7 @@ internal sealed class UserEventProcessor(
     {
         int size = message.Name.Length + message.Payload.Length;
         int longestSize = stored is null ? encodedSize : LongestSizeOf(message);
-        if (encodedSize <= node.Options.UserEventSizeMax && longestSize <= Limits.UserEventSizeMax)
+        if (longestSize <= Limits.UserEventSizeMax && _limit.SurelyAllows(message.Name, encodedSize))
         {
             return null;
         }
@@ -436,12 +438,7 @@ internal sealed class UserEventProcessor(
             return error;
         }
 
-        // The configured limit is for what users write. A list of nodes has only the limit of the protocol.
-        int exemptSize =
-            large.Marks.IgnoresSizeLimit ? encodedSize : (large.Target?.NodesSize ?? 0) + large.Marks.ExemptSize;
-        return SizeError("user event", size, exemptSize, "before")
-            ?? SizeError("encoded user event", encodedSize, exemptSize, "after")
-            ?? SaneSizeError("encoded user event", longestSize, "after");
+        return _limit.ErrorOf(large, size, encodedSize, longestSize);
     }
 
     private int LongestSizeOf(UserEventMessage message)
@@ -475,19 +472,6 @@ internal sealed class UserEventProcessor(
         message.Name = traced.Span;
         return LongestSizeOf(message) > Limits.UserEventSizeMax ? marked : traced;
     }
-
-    private string? SizeError(string subject, int size, int exemptSize, string when)
-    {
-        int limit = node.Options.UserEventSizeMax;
-        return size - exemptSize > limit
-            ? $"{subject} exceeds configured limit of {limit} bytes {when} encoding"
-            : SaneSizeError(subject, size, when);
-    }
-
-    private static string? SaneSizeError(string subject, int size, string when) =>
-        size > Limits.UserEventSizeMax
-            ? $"{subject} exceeds sane limit of {Limits.UserEventSizeMax} bytes {when} encoding"
-            : null;
 
     private void RecordRejection(EventVerdict verdict, in UserEventMessage message, Instant now)
     {

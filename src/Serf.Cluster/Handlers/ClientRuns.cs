@@ -11,9 +11,6 @@ internal interface IClientRunHost : IHandlerHost
 {
     HandlerScheduler Scheduler { get; }
 
-    /// <summary>Finer than <see cref="IHandlerHost.Now"/>, for the durations of runs.</summary>
-    Instant Clock { get; }
-
     /// <summary>How long a client may take to answer.</summary>
     long SilentMilliseconds { get; }
 

@@ -21,6 +21,10 @@ internal sealed record EventFilter(string Type, ByteString Name)
     /// <summary>Whether <see cref="Type"/> is one of the words.</summary>
     public bool IsValid => Type is Everything or User or Query || IsForMembers;
 
+    public bool IsForEverything => Type == Everything;
+
+    public bool IsForQueries => Type == Query;
+
     public bool IsForMembers =>
         Type is "member-join" or "member-leave" or "member-failed" or "member-update" or "member-reap";
 
@@ -29,6 +33,11 @@ internal sealed record EventFilter(string Type, ByteString Name)
 
     /// <summary>The word is <c>one:NAME</c>, which only handlers have: one node runs each event.</summary>
     public bool IsForJobs => Type == One && !Name.IsEmpty;
+
+    /// <summary>Null, or why the filter would not do what it seems to, as in <c>user:cache.*</c>.</summary>
+    public string? Mistake => Name.Span is [.., (byte)'*']
+        ? $"the name in '{this}' is no pattern. List each name" + (Type == One ? "" : $", or write '{Type}' for all")
+        : null;
 
     /// <summary><c>TYPE</c>, or <c>TYPE:NAME</c>.</summary>
     public override string ToString() => Name.IsEmpty ? Type : Type + ":" + Name;

@@ -10,7 +10,7 @@ namespace Serf.Cluster.Handlers;
 /// </summary>
 /// <param name="Timeout">Null for <c>handler_timeout</c>; zero for no limit.</param>
 /// <param name="Retries">Null for <c>handler_retries</c>.</param>
-/// <param name="Concurrency">How many jobs run at once on this node; null for one.</param>
+/// <param name="Concurrency">How many jobs or queries run at once on this node; null for one.</param>
 /// <param name="Prefetch">How many events or jobs a persistent handler gets at once; null for one.</param>
 /// <param name="Fatal">The exit code by which the handler says that no retry can help; null for none.</param>
 /// <param name="Backoff">Null for the usual pauses, with which a worker also backs off from its queue.</param>

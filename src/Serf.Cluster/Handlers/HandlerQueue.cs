@@ -20,13 +20,12 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     private const int EventWeight = 128;
     private const int MemberWeight = 256;
 
-    private readonly Queue<WaitingRun> _waiting = [];
     private readonly MemberBacklog _merged = new(Limits.LateMemberCountMax);
 
     // The place of each filter in the configuration of all handlers.
     private readonly List<int> _ranks = [];
+    private WaitingRuns _waiting = new();
     private HandlerInvocation? _mergedLast;
-    private long _weight;
     private bool _hasSkippedPrefetched;
 
     /// <summary>
@@ -38,9 +37,9 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     public Dictionary<EventFilter, HandlerOptions> Options { get; } = [];
 
     /// <summary>That of its rules.</summary>
-    public HandlerGroup Group { get; init; } = new(command, IsWorker: false, Queues: null);
+    public HandlerGroup Group { get; init; } = new(command, IsWorker: false, SharedFilters: null);
 
-    /// <summary>0, except for the further queues of a <c>one:</c> handler with concurrency.</summary>
+    /// <summary>0, except for the further queues of a handler with concurrency.</summary>
     public int SlotNumber { get; init; }
 
     /// <summary>The command never runs again for an event.</summary>
@@ -49,8 +48,17 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// <summary>The command keeps running, and receives its events as lines.</summary>
     public bool IsWorker { get; init; }
 
-    /// <summary>It takes part in the <see cref="MemberEventOrder"/>, also after a reload has removed it.</summary>
+    /// <summary>All its filters are for member events, or were until a reload removed it.</summary>
     public bool HandlesOnlyMembers { get; private set; }
+
+    /// <summary>It has had a filter for member events. Those may still wait after a reload.</summary>
+    public bool HandlesMembers { get; private set; }
+
+    /// <summary>The same for user events.</summary>
+    public bool HandlesUserEvents { get; private set; }
+
+    /// <summary>It is a slot of a <c>query:</c> handler with concurrency. The slots share their queries.</summary>
+    public bool IsQuerySlot => Group.SharedFilters is not null && !IsSupplied;
 
     public override int ProcessCount => IsWorker ? 0 : 1;
 
@@ -120,10 +128,8 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// <summary>Without jobs, which the work queue counts.</summary>
     public int PrefetchedEventCount => IsSupplied ? 0 : Prefetched.Count;
 
-    public int WaitingCount => _waiting.Count;
-
-    /// <summary>The next event apart from those of the <see cref="Source"/>; null for none.</summary>
-    public HandlerInvocation? FirstWaiting => _waiting.TryPeek(out WaitingRun first) ? first.Invocation : null;
+    /// <summary>Only the first of the slots counts what waits for them.</summary>
+    public int WaitingCount => SlotNumber == 0 ? _waiting.Count : 0;
 
     /// <summary>The user events of the handler if there is an event store.</summary>
     public HandlerSource? Source { get; set; }
@@ -161,22 +167,20 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// <summary>An event can be taken out.</summary>
     /// <param name="takesStored">False to leave events to the store.</param>
     public bool IsReady(long now, bool takesStored) =>
-        (_waiting.Count > 0 && !WaitsForOrphan)
-        || (takesStored && Source is not null && Source.IsReady(now));
+        FindOldest() is not null || (takesStored && Source is not null && Source.IsReady(now));
 
     /// <summary>The source whose checkpoint notes the process of a run for the next agent; null for none.</summary>
     public HandlerSource? RecorderOf(HandlerInvocation invocation) =>
         invocation.Source ?? (invocation.IsRepeat ? Stored : null);
-
-    // Like a stored event, a retry that a user has requested does not overlap a process of an earlier agent. A
-    // removed handler cannot wait, because it is discarded when it is idle.
-    private bool WaitsForOrphan => Stored is { Orphan: not null } && Filters.Count > 0 && FirstWaiting!.IsRepeat;
 
     /// <summary>Whether the command runs or waits for its turn.</summary>
     public bool IsActive { get; set; }
 
     /// <summary>Only <see cref="AwakeHandlers"/> sets this.</summary>
     public bool IsResting { get; set; }
+
+    /// <summary>When the command began to wait for its turn, by <see cref="IHandlerHost.Now"/>.</summary>
+    public long QueuedAt { get; set; }
 
     /// <summary>When the last run began, by <see cref="IHandlerHost.Now"/>.</summary>
     public long BegunAt { get; set; }
@@ -193,7 +197,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// </returns>
     public (int Runs, int Lost) Accept(HandlerInvocation invocation)
     {
-        if (IsSupplied)
+        if (IsSupplied || SlotNumber > 0)
         {
             return (0, 0);
         }
@@ -215,7 +219,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
 
             int weight = Weigh(invocation.Event);
             bool isFull = _waiting.Count >= depthMax
-                || (_waiting.Count > 0 && _weight + weight > Limits.HandlerQueueSizeMax);
+                || (_waiting.Count > 0 && _waiting.Weight + weight > Limits.HandlerQueueSizeMax);
             if (invocation.Event is MemberEvent changed && (isFull || _merged.Count > 0))
             {
                 // The event must not overtake the older ones that are merged.
@@ -230,7 +234,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
             else
             {
                 runs++;
-                Enqueue(new WaitingRun(invocation, _ranks[index]));
+                _waiting.Add(new WaitingRun(invocation, _ranks[index], WaitingRuns.LineOf(invocation.Event)));
             }
         }
 
@@ -238,27 +242,27 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
         return (runs, lost);
     }
 
-    /// <summary>The oldest run that can begin. The handler must be ready, and take no jobs.</summary>
+    /// <returns>The first run of a line, if it could begin now; otherwise null.</returns>
     /// <inheritdoc cref="IsReady" path="/param"/>
-    public WaitingRun Oldest(long now, bool takesStored) =>
-        takesStored && IsStoredOldest(now) ? RunOf(Stored!.Next) : _waiting.Peek();
-
-    /// <summary>A stored event can begin, and has arrived before all other events that wait.</summary>
-    public bool IsStoredOldest(long now) =>
-        Stored is { } stored && stored.IsReady(now)
-        && (FirstWaiting is not { } first || stored.Next.Arrival.IsBefore(first.Arrival));
-
-    /// <summary>Dequeues the next event.</summary>
-    /// <param name="prefersStored">Otherwise events of the store come last, because there may be many.</param>
-    public HandlerInvocation Take(bool prefersStored = false)
+    public WaitingRun? FirstOf(RunLine line, long now, bool takesStored)
     {
-        if (prefersStored || _waiting.Count == 0)
+        if (line != RunLine.Stored)
         {
-            return WithOptions(Source!.Begin());
+            return FirstInMemory(line);
         }
 
-        return WithOptions(Dequeue());
+        return takesStored && Stored is { } stored && stored.IsReady(now) ? RunOf(stored.Next, line) : null;
     }
+
+    /// <summary>For a handler that waits for no other. The source comes last, because it may have a backlog.</summary>
+    public RunLine NextLine => FindOldest()?.Line ?? RunLine.Stored;
+
+    /// <summary>Dequeues the first event of the <see cref="NextLine"/>.</summary>
+    public HandlerInvocation Take() => Take(NextLine);
+
+    /// <summary>Dequeues the first event of a line.</summary>
+    public HandlerInvocation Take(RunLine line) =>
+        WithOptions(line == RunLine.Stored ? Source!.Begin() : Dequeue(line));
 
     /// <summary>Moves the events that follow a run to <see cref="Prefetched"/>.</summary>
     /// <param name="source">That of the run.</param>
@@ -293,10 +297,9 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
             return events;
         }
 
-        List<WaitingRun> later = [.. _waiting];
-        _waiting.Clear();
-        events.ForEach(invocation => Enqueue(RunOf(invocation)));
-        later.ForEach(_waiting.Enqueue);
+        List<WaitingRun> later = _waiting.TakeAll();
+        events.ForEach(Enqueue);
+        later.ForEach(_waiting.Add);
         return [];
     }
 
@@ -311,12 +314,17 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
         Source?.BeginChange();
     }
 
+    /// <summary>Makes this slot take its queries from the first one.</summary>
+    public void ShareWith(HandlerQueue first) => _waiting = first._waiting;
+
     /// <param name="rank">Its place in the configuration of all handlers.</param>
     public void AddFilter(EventFilter filter, int rank)
     {
         Filters.Add(filter);
         _ranks.Add(rank);
         HandlesOnlyMembers = !IsWorker && Filters.TrueForAll(static one => one.IsForMembers);
+        HandlesMembers |= filter.IsForMembers || filter.IsForEverything;
+        HandlesUserEvents |= filter.IsForUserEvents;
     }
 
     /// <summary>Skips all waiting events.</summary>
@@ -327,7 +335,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     public long Skip(ulong end, List<HandlerInvocation> dropped, EventCounts? counts = null)
     {
         long count = CountWaiting(end);
-        foreach (WaitingRun run in _waiting)
+        foreach (WaitingRun run in _waiting.TakeAll())
         {
             dropped.Add(run.Invocation);
             counts?.Add(run.Invocation.Event);
@@ -335,41 +343,63 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
 
         // Without a last result, a later agent could not tell such an event from one whose retry has succeeded.
         dropped.AddRange(Stored?.FindRetries() ?? []);
-        _waiting.Clear();
         _ = _merged.Take();
         _mergedLast = null;
-        _weight = 0;
         _hasSkippedPrefetched = true;
         Stored?.Skip(end, counts);
         return count;
     }
 
     /// <param name="end">The position after the last event of the store.</param>
-    public long CountWaiting(ulong end) => _waiting.Count + (Stored?.CountWaiting(end) ?? 0);
+    public long CountWaiting(ulong end) => WaitingCount + (Stored?.CountWaiting(end) ?? 0);
 
     /// <summary>Adds a run that a user has requested, even if the queue is full.</summary>
-    public void Repeat(HandlerInvocation invocation) => Enqueue(RunOf(invocation));
+    public void Repeat(HandlerInvocation invocation) => Enqueue(invocation);
 
     private List<HandlerInvocation> DequeueWhile(int countMax, Predicate<HandlerInvocation> mayStart)
     {
         List<HandlerInvocation> taken = [];
-        while (taken.Count < countMax && FirstWaiting is { } next && mayStart(next))
+        while (taken.Count < countMax && FindOldest() is { } next && mayStart(next.Invocation))
         {
-            taken.Add(Dequeue());
+            taken.Add(Dequeue(next.Line));
         }
 
         return taken;
     }
 
-    private HandlerInvocation Dequeue()
+    // The next run apart from those of the source.
+    private WaitingRun? FindOldest()
     {
-        HandlerInvocation invocation = _waiting.Dequeue().Invocation;
-        _weight -= Weigh(invocation.Event);
+        WaitingRun? oldest = null;
+        for (RunLine line = RunLine.Members; line < RunLine.Stored && _waiting.Count > 0; line++)
+        {
+            if (FirstInMemory(line) is { } run && (oldest is null || run.IsBefore(oldest.Value)))
+            {
+                oldest = run;
+            }
+        }
+
+        return oldest;
+    }
+
+    // Like a stored event, a retry that a user has requested does not overlap a process of an earlier agent. A
+    // removed handler cannot wait, because it is discarded when it is idle.
+    private WaitingRun? FirstInMemory(RunLine line)
+    {
+        WaitingRun? first = _waiting.FirstOf(line);
+        return first is { Invocation.IsRepeat: true } && Stored is { Orphan: not null } && Filters.Count > 0
+            ? null
+            : first;
+    }
+
+    private HandlerInvocation Dequeue(RunLine line)
+    {
+        HandlerInvocation invocation = _waiting.Take(line).Invocation;
         if (_mergedLast is not null && _waiting.Count <= depthMax / 2)
         {
             foreach (MemberEvent changed in _merged.Take())
             {
-                Enqueue(RunOf(_mergedLast with { Event = changed }));
+                Enqueue(_mergedLast with { Event = changed });
             }
 
             _mergedLast = null;
@@ -384,18 +414,22 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
         return options == default ? invocation : invocation with { Options = options };
     }
 
-    // After a reload, no filter may match an event that was waiting.
-    private WaitingRun RunOf(HandlerInvocation invocation)
+    private WaitingRun RunOf(HandlerInvocation invocation, RunLine line)
     {
-        int index = Filters.FindIndex(filter => filter.Names(invocation.Event));
-        return new WaitingRun(invocation, index < 0 ? int.MaxValue : _ranks[index]);
+        for (int index = 0; index < Filters.Count; index++)
+        {
+            if (Filters[index].Names(invocation.Event))
+            {
+                return new WaitingRun(invocation, _ranks[index], line);
+            }
+        }
+
+        // After a reload, no filter may match an event that was waiting.
+        return new WaitingRun(invocation, int.MaxValue, line);
     }
 
-    private void Enqueue(WaitingRun run)
-    {
-        _waiting.Enqueue(run);
-        _weight += Weigh(run.Invocation.Event);
-    }
+    private void Enqueue(HandlerInvocation invocation) =>
+        _waiting.Add(RunOf(invocation, WaitingRuns.LineOf(invocation.Event)));
 
     /// <summary>The memory that an event uses while it waits, in bytes.</summary>
     public static int Weigh(SerfEvent serfEvent) => serfEvent switch

@@ -25,11 +25,13 @@ internal sealed record HandlerRule(
     /// <summary>Null unless an application handles the events in place of a process.</summary>
     public ApplicationHandler? Application { get; init; }
 
-    /// <summary>For jobs: all queues that are written together with this one. Null if it stands alone.</summary>
-    public string? Queues { get; init; }
+    /// <summary>The filters of its kind that are written together with this one. Null if it stands alone.</summary>
+    public string? Siblings { get; init; }
 
     /// <summary>Rules with the same value make one handler.</summary>
-    public HandlerGroup Group => new(Command, IsWorker, Filter.IsForJobs ? Queues ?? Filter.ToString() : null);
+    public HandlerGroup Group => new(Command, IsWorker, HasSlots ? Siblings ?? Filter.ToString() : null);
+
+    private bool HasSlots => Filter.IsForJobs || Options.Concurrency is not null;
 
     /// <summary>Parses <c>[FILTERS=]COMMAND</c>. Each filter yields one handler.</summary>
     /// <exception cref="SerfException">
@@ -55,6 +57,11 @@ internal sealed record HandlerRule(
                 };
             }
 
+            if (filter.Mistake is { } mistake)
+            {
+                throw new SerfException("Invalid event script: " + mistake);
+            }
+
             if (isOnce && filter.IsForJobs)
             {
                 throw new SerfException(
@@ -65,11 +72,16 @@ internal sealed record HandlerRule(
                 };
             }
 
-            if ((options.Concurrency is not null && !filter.IsForJobs) || (isOnce && options.Retries > 0))
+            if (isOnce && options.Retries > 0)
             {
-                throw new SerfException(isOnce && options.Retries > 0
-                    ? $"Invalid event script: '{filter}' cannot have both {OnceWord} and retries"
-                    : $"Invalid event script: '{filter}' cannot have concurrency: only one: handlers can");
+                throw new SerfException($"Invalid event script: '{filter}' cannot have both {OnceWord} and retries");
+            }
+
+            if (options.Concurrency is not null && !filter.IsForJobs && !filter.IsForQueries)
+            {
+                throw new SerfException(
+                    $"Invalid event script: '{filter}' cannot have concurrency: "
+                    + "only one: handlers and query: handlers can");
             }
 
             if (options.Backoff is not null && !filter.IsForJobs)
@@ -86,15 +98,19 @@ internal sealed record HandlerRule(
             throw new SerfException($"Invalid event script: '{handlers[0].Filter}' cannot have prefetch: {reason}");
         }
 
-        List<EventFilter> queues = handlers.ConvertAll(static rule => rule.Filter).FindAll(static one => one.IsForJobs);
-        return queues.Count < 2
-            ? handlers
-            : handlers.ConvertAll(rule => rule with { Queues = string.Join(',', queues) });
+        return handlers.ConvertAll(rule => WithSiblings(rule, handlers));
     }
 
     /// <summary>The words before a command without its options, as a comma-separated list.</summary>
     public static string FiltersIn(string[] words) =>
         string.Join(',', Array.FindAll(words, static word => word != OnceWord && !HandlerOptions.IsOption(word)));
+
+    private static HandlerRule WithSiblings(HandlerRule rule, List<HandlerRule> all)
+    {
+        List<EventFilter> siblings =
+            all.ConvertAll(static one => one.Filter).FindAll(filter => filter.Type == rule.Filter.Type);
+        return rule.HasSlots && siblings.Count > 1 ? rule with { Siblings = string.Join(',', siblings) } : rule;
+    }
 
     private static string? FindPrefetchConflict(List<HandlerRule> handlers)
     {
@@ -115,8 +131,8 @@ internal sealed record HandlerRule(
 }
 
 /// <summary>
-/// The rules that share a handler's processes. Queues do so only if they are written together, so that the backlog of
-/// one cannot delay another that happens to have the same command.
+/// The rules that share a handler's processes. Queues, and queries with concurrency, do so only if they are written
+/// together, so that the backlog of one cannot delay another that happens to have the same command.
 /// </summary>
-/// <param name="Queues">Null for the rules that take no jobs.</param>
-internal sealed record HandlerGroup(string Command, bool IsWorker, string? Queues);
+/// <param name="SharedFilters">Those queues or queries; null for all other rules.</param>
+internal sealed record HandlerGroup(string Command, bool IsWorker, string? SharedFilters);

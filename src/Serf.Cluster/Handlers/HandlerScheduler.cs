@@ -18,6 +18,9 @@ internal sealed class HandlerScheduler(
     IHandlerObserver observer, IHandlerHost host, int queueDepthMax, IRunDirectories? directories = null)
     : RunLauncher<HandlerQueue>(observer, host, directories)
 {
+    // A shorter time is no wait in line. A query with a tiny timeout runs then, although nobody takes its answer.
+    private const int QueryStartMilliseconds = 100;
+
     private long _arrivalCount;
 
     public HandlerTable Table { get; } = new(observer, host, queueDepthMax);
@@ -27,10 +30,12 @@ internal sealed class HandlerScheduler(
     /// <summary>Null if no extension has rules for runs.</summary>
     public IRunRules? Rules { get; set; }
 
-    public MemberEventOrder MemberOrder => field ??= new(Table, Observer);
+    /// <summary>The setting <c>handler_concurrency</c>; null if it is not set.</summary>
+    public int? Concurrency { get; set; }
 
-    public ReadyHandlers Ready =>
-        field ??= new(Table, MemberOrder, userEvent => Rules?.IsUrgent(userEvent) == true);
+    public ScriptOrder Order => field ??= new(this, Host, Observer);
+
+    public ReadyHandlers Ready => field ??= new(Order);
 
     public HandlerRetryPolicy Retries { get; set; } = new(0, KeepsOrder: true, TimeSpan.Zero);
 
@@ -48,12 +53,12 @@ internal sealed class HandlerScheduler(
     /// <summary>Events that full queues, or the event store, have dropped before a handler got them.</summary>
     public long DroppedCount { get; private set; }
 
+    protected override int ProcessCountMax => Concurrency ?? base.ProcessCountMax;
+
     private bool IsSupplyEnding => Table.Supplier?.IsEnding == true;
 
-    // With a single process, all runs keep the order of their events, as in the original.
-    private bool IsSerial => ProcessCountMax == 1;
-
-    private MemberWaitWarning WaitWarning => field ??= new(Table, MemberOrder, FindRunAhead, Observer);
+    private WaitWarning[] WaitWarnings => field ??= Array.ConvertAll(
+        [RunLine.Members, RunLine.Users, RunLine.Stored], line => new WaitWarning(Table, Order, line, Observer));
 
     /// <inheritdoc cref="HandlerTable.Configure"/>
     public void Configure(IReadOnlyList<HandlerRule> handlers, ulong end)
@@ -205,7 +210,7 @@ internal sealed class HandlerScheduler(
                 List<HandlerInvocation> dropped = [];
                 count += queue.Skip(StoredEnd, dropped, counts);
                 dropped.ForEach(run => Observer.Dropped(run, command, "skipped"));
-                MemberOrder.OnProgress(queue);
+                Order.Late.OnProgress(queue);
                 if (count > 0)
                 {
                     AddGap(queue);
@@ -245,12 +250,12 @@ internal sealed class HandlerScheduler(
                 return false;
             }
 
-            if (Ready.Take(IsSerial, Host.Now, !LeavesStored) is not { } queue)
+            if (Ready.Take(Host.Now, !LeavesStored) is not { } next)
             {
                 return false;
             }
 
-            Begin(queue);
+            Begin(next.Queue, next.Queue.Take(next.Line));
         }
 
         return true;
@@ -264,45 +269,18 @@ internal sealed class HandlerScheduler(
             return "for its application";
         }
 
-        if (queue.Running is null && MemberOrder.FindHolder(queue) is { } holder)
+        if (Order.FindHolder(queue) is { } holder)
         {
-            return $"for script '{holder.Command}'";
-        }
-
-        if (IsSerial && queue is { IsWorker: false, IsSupplied: false, Running: null }
-            && queue.IsReady(Host.Now, !LeavesStored))
-        {
-            if (Ready.FindRetryAhead(queue, queue.Oldest(Host.Now, !LeavesStored)) is { } retrying)
-            {
-                return $"for the retry of script '{retrying.Command}'";
-            }
-
-            if (FindRunAhead(queue) is { } running)
-            {
-                return $"for script '{running.Command}'";
-            }
+            return holder is { Running: null, Stored.Retried: not null }
+                ? $"for the retry of script '{holder.Command}'"
+                : $"for script '{holder.Command}'";
         }
 
         return queue.Source?.Pause ?? "";
     }
 
-    /// <summary>Begins a run for the next event of a handler.</summary>
-    public void Begin(HandlerQueue queue)
-    {
-        queue.BegunAt = Host.Now;
-        bool prefersStored = IsSerial && !queue.IsWorker && !LeavesStored && queue.IsStoredOldest(queue.BegunAt);
-        HandlerInvocation invocation = queue.Take(prefersStored);
-        ReadStored(queue);
-        if (invocation.Retry is { Signer: { } signer, Rejection: null })
-        {
-            Observer.Report(
-                LogLevel.Info,
-                $"agent: Retry of script '{queue.Command}' for {Describe(invocation)} is signed by "
-                + signer.Name);
-        }
-
-        BeginRun(queue, invocation);
-    }
+    /// <summary>Begins a run for the next event of a persistent handler.</summary>
+    public void Begin(HandlerQueue queue) => Begin(queue, queue.Take());
 
     /// <summary>
     /// Begins the runs of prefetched events, until one has no answer yet. Call this after a persistent handler's run.
@@ -403,6 +381,21 @@ internal sealed class HandlerScheduler(
         ActivateNext(script, invocation);
     }
 
+    private void Begin(HandlerQueue queue, HandlerInvocation invocation)
+    {
+        queue.BegunAt = Host.Now;
+        ReadStored(queue);
+        if (invocation.Retry is { Signer: { } signer, Rejection: null })
+        {
+            Observer.Report(
+                LogLevel.Info,
+                $"agent: Retry of script '{queue.Command}' for {Describe(invocation)} is signed by "
+                + signer.Name);
+        }
+
+        BeginRun(queue, invocation);
+    }
+
     // The handler has not seen the event, or not to its end. A forged event is no loss.
     private static bool IsMissed(HandlerInvocation invocation, RunOutcome outcome) =>
         outcome.IsExpired || outcome.IsInterrupted || outcome.IsDisconnected
@@ -446,12 +439,12 @@ internal sealed class HandlerScheduler(
         Rules?.EndNeedlessFetches();
         long next = Math.Min(Table.Supplier?.Advance() ?? long.MaxValue, Rules?.Advance() ?? long.MaxValue);
         next = Math.Min(next, Checkpoints.Advance());
-        if (!IsSerial)
+        next = Math.Min(next, Order.Late.Advance(Host.Now));
+        foreach (WaitWarning warning in WaitWarnings)
         {
-            next = Math.Min(next, MemberOrder.Advance(Host.Now));
+            next = Math.Min(next, warning.Advance(Host.Now));
         }
 
-        next = Math.Min(next, WaitWarning.Advance(Host.Now));
         if (LeavesStored || Host.IsEnding)
         {
             return next;
@@ -487,12 +480,23 @@ internal sealed class HandlerScheduler(
     {
         if (!queue.IsActive && !queue.IsWorker && queue.IsReady(Host.Now, !LeavesStored))
         {
-            Ready.Add(queue);
+            Ready.Add(queue, Host.Now);
         }
     }
 
     protected override RunOutcome? Check(HandlerQueue script, HandlerInvocation invocation)
     {
+        // Its sender has been told that this node did not answer, and may have repeated it.
+        if (invocation.Event is QueryEvent query && Host.Clock > query.Deadline
+            && Host.Now - invocation.ArrivedAt > QueryStartMilliseconds)
+        {
+            Observer.Report(
+                LogLevel.Warn,
+                $"agent: Script '{script.Command}' does not run for {query}: the query has timed out while it waited. "
+                + $"With the option {HandlerOptions.ConcurrencyWord}:, a handler answers several at once");
+            return RunOutcome.Expired;
+        }
+
         if (Gate is null || (Gate.Signers.IsEmpty && invocation.Event.Admission is null)
             || Gate.RejectionOf(invocation, Host.WallTime) is not { } reason)
         {
@@ -670,21 +674,6 @@ internal sealed class HandlerScheduler(
     private HandlerInvocation WithNextArrival(HandlerInvocation invocation) =>
         invocation with { Arrival = new Arrival(StoredEnd, ++_arrivalCount), ArrivedAt = Host.Now };
 
-    // The script whose run must end before this one, which is idle, may start.
-    private HandlerQueue? FindRunAhead(HandlerQueue queue)
-    {
-        foreach (HandlerQueue other in Table.Queues)
-        {
-            bool hasProcess = other is { IsWorker: false, Running: not null } && !IsFetching(other);
-            if (hasProcess && (IsSerial || MemberOrder.Holds(other, queue)))
-            {
-                return other;
-            }
-        }
-
-        return null;
-    }
-
     private void RecordPosition(SerfEvent serfEvent)
     {
         if (serfEvent is UserEvent { Position: not EventStore.NoPosition } stored)
@@ -697,7 +686,7 @@ internal sealed class HandlerScheduler(
     {
         queue.IsActive = false;
         EndRun(queue);
-        MemberOrder.OnProgress(queue);
+        Order.Late.OnProgress(queue);
     }
 
     /// <summary>A command that a reload has removed does not start. Its successor, if any, takes the event.</summary>

@@ -87,6 +87,11 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
                     _queues.Add(queue);
                 }
 
+                if (queue.IsQuerySlot)
+                {
+                    queue.ShareWith(known[(handler.Group, 0)]);
+                }
+
                 queue.AddFilter(handler.Filter, rank);
                 queue.Options[handler.Filter] =
                     handler.Options.Or(queue.Options.GetValueOrDefault(handler.Filter));
@@ -276,6 +281,11 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
 
         foreach (HandlerQueue queue in _queues)
         {
+            if (queue.IsQuerySlot)
+            {
+                continue;
+            }
+
             // A handler that was edited continues where it was.
             HandlerQueue? edited = queue.Source is not null ? queue : FindEdited(queue, previous);
             HandlerSource? taken = edited?.Source;
@@ -313,7 +323,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
             old => old is { Filters.Count: 0, Source: not null } && (queue.Client ?? old.Client) is null);
         int index = queue.Key.FindEarlier(
             removed.ConvertAll(static old => old.Source!.Checkpoint.Key),
-            _queues.FindAll(static one => one.Source is null).ConvertAll(static one => one.Key));
+            _queues.FindAll(static one => one.Source is null && !one.IsQuerySlot).ConvertAll(static one => one.Key));
         return index < 0 ? null : removed[index];
     }
 

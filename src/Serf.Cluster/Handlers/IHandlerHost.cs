@@ -1,4 +1,5 @@
 using System;
+using Serf.Primitives;
 
 namespace Serf.Cluster.Handlers;
 
@@ -7,6 +8,9 @@ internal interface IHandlerHost
 {
     /// <summary>Milliseconds on a monotonic clock.</summary>
     long Now { get; }
+
+    /// <summary>The node's clock, for the deadlines of queries and the durations of runs.</summary>
+    Instant Clock => default(Instant) + TimeSpan.FromMilliseconds(Now);
 
     /// <summary>Milliseconds since 1970.</summary>
     long WallTime { get; }

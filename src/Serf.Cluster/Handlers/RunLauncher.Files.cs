@@ -7,7 +7,7 @@ namespace Serf.Cluster.Handlers;
 
 // Runs whose events have files. Such a run holds its handler's turn while the files are fetched, but does not count
 // as begun: if the agent ends meanwhile, the next one starts it as if nothing had happened. Nor does it count
-// against the limit of processes, so other handlers do not wait for the transfer.
+// against the limit of processes, so only the order of scripts makes others wait for the transfer.
 internal abstract partial class RunLauncher<TScript>
 {
     private readonly List<TScript> _fetching = [];
@@ -27,7 +27,7 @@ internal abstract partial class RunLauncher<TScript>
     /// <summary>Ends a run that waits for files.</summary>
     public void EndFetch(TScript script, RunOutcome outcome) => Complete(script, EndWait(script), outcome);
 
-    protected bool IsFetching(TScript script) => _fetching.Contains(script);
+    public bool IsFetching(TScript script) => _fetching.Contains(script);
 
     /// <summary>Starts the runs that have their files, and have waited for another process to end.</summary>
     protected void StartFetched()

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
 namespace Serf.Cluster.Handlers;
@@ -21,7 +22,7 @@ internal abstract partial class RunLauncher<TScript>(
     private readonly List<(TScript Script, HandlerInvocation Invocation)> _installed = [];
 
     /// <summary>The maximum number of processes that run at the same time, not counting workers.</summary>
-    public int ProcessCountMax { get; set; }
+    protected virtual int ProcessCountMax => Limits.HandlerCountMax;
 
     public bool HasFreeProcess => ProcessCount < ProcessCountMax;
 

@@ -48,6 +48,9 @@ internal sealed class StoredEventQueue : HandlerSource
     // The number of consecutive failures to start a program.
     private int _startErrorCount;
 
+    // The event for which the last of them was, until its next run begins.
+    private ulong? _unstarted;
+
     // The event of the run in progress, and the end of the events that were skipped on request.
     private ulong? _running;
     private ulong _skippedEnd;
@@ -91,6 +94,12 @@ internal sealed class StoredEventQueue : HandlerSource
     /// <summary>An extension holds back such an event, with all events after it. Null for none.</summary>
     public Predicate<UserEvent>? Holds { get; set; }
 
+    /// <summary>The first event, if <see cref="Holds"/> applies to it; otherwise null.</summary>
+    public HandlerInvocation? Held =>
+        Holds is not null && _waiting.First?.Value is { Event: UserEvent userEvent } first && Holds(userEvent)
+            ? first
+            : null;
+
     /// <summary>The next events, as far as they are in memory.</summary>
     public IEnumerable<HandlerInvocation> Waiting => _waiting;
 
@@ -103,9 +112,10 @@ internal sealed class StoredEventQueue : HandlerSource
     /// <summary>The next event, if there is one, is being read.</summary>
     public bool WaitsForStore => IsReading && _waiting.Count == 0;
 
-    /// <summary>The event that has had a run, and for whose retry the later ones wait; null for none.</summary>
+    /// <summary>The event whose run has failed or could not start, and for which later ones wait; or null.</summary>
     public HandlerInvocation? Retried =>
-        _waiting.First?.Value is { } first && Progress.Open.GetValueOrDefault(PositionOf(first)).RunCount > 0
+        _waiting.First?.Value is { } first
+        && (PositionOf(first) == _unstarted || Progress.Open.GetValueOrDefault(PositionOf(first)).RunCount > 0)
             ? first
             : null;
 
@@ -150,8 +160,7 @@ internal sealed class StoredEventQueue : HandlerSource
                 return long.MaxValue;
             }
 
-            bool isHeld = Holds is not null && _waiting.First?.Value.Event is UserEvent first && Holds(first);
-            long next = _waiting.Count == 0 || isHeld ? long.MaxValue : _retryAt;
+            long next = _waiting.Count == 0 || Held is not null ? long.MaxValue : _retryAt;
             foreach ((_, long at) in _retries)
             {
                 next = Math.Min(next, Math.Max(at, _retryAt));
@@ -328,7 +337,7 @@ internal sealed class StoredEventQueue : HandlerSource
 
     public override HandlerInvocation Begin()
     {
-        _lastFailed = null;
+        (_lastFailed, _unstarted) = (null, null);
         int retry = FindDueRetry();
         HandlerInvocation invocation = retry < 0 ? _waiting.First!.Value : _retries[retry].Invocation;
         if (retry < 0)
@@ -516,6 +525,7 @@ internal sealed class StoredEventQueue : HandlerSource
         if (!outcome.IsAttempt)
         {
             // No program received the event, so this does not count as an attempt.
+            _unstarted = position;
             Progress.Unbegin(position, _interruptedAge);
             ScheduleRetry(invocation, now + DelayAfter(_startErrorCount++), waits: true);
             return false;

@@ -2,7 +2,7 @@ namespace Serf.Cluster.Handlers;
 
 /// <summary>An event that waits for a command.</summary>
 /// <param name="Rank">The place in the configuration of the filter that has matched.</param>
-internal readonly record struct WaitingRun(HandlerInvocation Invocation, int Rank)
+internal readonly record struct WaitingRun(HandlerInvocation Invocation, int Rank, RunLine Line)
 {
     public Arrival Arrival => Invocation.Arrival;
 

@@ -115,7 +115,8 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
         return parts.IsDamaged || parts.Rest.Length < end ? null : Tags.From(tags);
     }
 
-    private static NodeAddress ReadAddress(ref VarintReader parts)
+    /// <returns>None if the address is missing or damaged.</returns>
+    public static NodeAddress ReadAddress(ref VarintReader parts)
     {
         ReadOnlySpan<byte> ip = parts.Text();
         ushort port = (ushort)parts.Number(ushort.MaxValue);

@@ -79,6 +79,7 @@ internal abstract class AgentHost : NodeHost, IOnceHost, IHandlerLinkHost
             Node.Summaries.Open(new(records.Directory, Store.Run, Log), Platform);
         }
 
+        Node.ReportDepartures(state.Directory, state.Disk);
         Node.Deploys.Kept.Cluster = state.Cluster;
         Node.Deploys.Kept.Open(state.Directory, state.Disk, state.Tags, Now);
         if (state.Clients is { } clients)

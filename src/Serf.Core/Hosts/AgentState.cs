@@ -6,8 +6,8 @@ using Serf.Primitives;
 namespace Serf.Hosts;
 
 /// <summary>What an agent keeps beside its event store, and the parts that need the store.</summary>
-/// <param name="Directory">Has the table of kept events.</param>
-/// <param name="Disk">Writes that table.</param>
+/// <param name="Directory">Has the table of kept events, and the members that handlers know.</param>
+/// <param name="Disk">Writes those files.</param>
 /// <param name="Tags">Shows the node's versions.</param>
 internal sealed record AgentState(IStateDirectory Directory, DiskRunner Disk, IKeptHost Tags)
 {

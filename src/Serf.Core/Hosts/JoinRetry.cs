@@ -16,7 +16,10 @@ internal sealed class JoinRetry(JoinRetry.IHost host, RetryJoinOptions options, 
 {
     public const string LimitText = "maximum retry join attempts made";
 
+    private static readonly TimeSpan _firstInterval = TimeSpan.FromSeconds(1);
+
     private int _attemptCount;
+    private int _pauseCount;
     private bool _hasMetItself;
 
     /// <summary>The node that joins.</summary>
@@ -117,7 +120,9 @@ internal sealed class JoinRetry(JoinRetry.IHost host, RetryJoinOptions options, 
             return;
         }
 
-        TimeSpan interval = options.Interval;
+        TimeSpan interval = options.StartsQuickly
+            ? new Backoff(_firstInterval, options.Interval).DelayAfter(_pauseCount++)
+            : options.Interval;
         string pause = GoDuration.ToText(interval);
         if (error is null)
         {
@@ -157,6 +162,9 @@ internal sealed record RetryJoinOptions(IReadOnlyList<string> Addresses, bool Re
 {
     /// <summary>A failed attempt is logged on one line. HashiCorp Serf logs its list of errors twice.</summary>
     public bool IsBrief { get; init; }
+
+    /// <summary>The pauses grow to the interval, because after a power failure the peers start soon too.</summary>
+    public bool StartsQuickly { get; init; }
 }
 
 /// <summary>Separates join addresses.</summary>

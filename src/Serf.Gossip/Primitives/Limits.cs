@@ -112,6 +112,9 @@ internal static partial class Limits
     /// <summary>A user event's own hard limit, whatever is configured.</summary>
     public const int UserEventSizeMax = 9216;
 
+    /// <summary>The original's default limit for a user event.</summary>
+    public const int OriginalEventSizeMax = 512;
+
     /// <summary>The payload of a job. One that does not fit into its event travels as a file.</summary>
     public const int JobPayloadSizeMax = 1 << 20;
 

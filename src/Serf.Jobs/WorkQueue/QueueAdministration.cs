@@ -328,7 +328,7 @@ internal sealed class QueueAdministration(
             return Uninformed;
         }
 
-        if (name.IsEmpty || name.Length > Node.Options.UserEventSizeMax
+        if (name.IsEmpty || name.Length > (Node.Options.UserEventSizeMax ?? Limits.OriginalEventSizeMax)
             || table.QueueOf(name) is not { } queue)
         {
             return "the name is empty or too long, or there are too many queues";

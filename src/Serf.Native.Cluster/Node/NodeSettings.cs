@@ -68,7 +68,7 @@ internal sealed class NodeSettings
             MissesServers = true,
             CoalescePeriod = TimeSpan.Zero,
             EventHandoverTimeout = NodeRunner.EventHandoverTimeout,
-            UserEventSizeMax = options.EventSizeLimit,
+            UserEventSizeMax = options.GivenEventSizeLimit,
             QuerySizeMax = options.QuerySizeLimit,
             ExpectsPeers = Join.Addresses.Count > 0,
             HasSeeds = Join.Addresses.Count > 0,

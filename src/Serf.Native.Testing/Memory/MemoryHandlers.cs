@@ -56,7 +56,7 @@ internal sealed class MemoryHandlers : IClientRunHost, IAgentHandlers
 
     public long WallTime => _host.WallTime;
 
-    Instant IClientRunHost.Clock => _host.Now;
+    Instant IHandlerHost.Clock => _host.Now;
 
     long IClientRunHost.SilentMilliseconds => ClientRuns.SilentMillisecondsDefault;
 

@@ -69,6 +69,7 @@ internal sealed class ProgramHost : AgentHost, ISerfEffects
     public void Attach(HttpServer server)
     {
         server.Feeds.Gate = Gate;
+        server.Feeds.OwnTags = () => Node.Tags;
         server.Feeds.Begin();
         (_http, Recorder.Feeds) = (server, server.Feeds);
     }

@@ -400,7 +400,7 @@ public sealed class CommandTests : BlackboxTest
     [Fact]
     public void An_event_of_the_largest_size_passes_and_one_byte_more_does_not()
     {
-        Agent agent = Start("n1", $"-event-handler=user={Recorder("runs")}");
+        Agent agent = Start("n1", SmallEvents(), $"-event-handler=user={Recorder("runs")}");
 
         AssertCli(
             agent,

@@ -64,8 +64,8 @@ def streams(client):
     step("stream", client.stream, "user,bogus")
     all_events, some = client.stream("*"), client.stream("user:wanted,user")
     client.event("wanted", b"q")
-    step("stream", lambda: next(record for record in all_events if record["Event"] == "user"))
-    step("stream", next, some)
+    for records in (all_events, some):
+        step("stream", next, (record for record in records if record.get("Name") == "wanted"))
     step("stop", client.stop, some)
     step("stop", client.stop, all_events)
     step("monitor", client.monitor, "bogus")

@@ -66,7 +66,7 @@ public sealed partial class ForeignClientTests : BlackboxTest
     private Agent StartServed(params string[] flags)
     {
         string config = Write("config.json", $$"""{ "rpc_auth": "{{Token}}" }""");
-        return Start("n1", ["-tag", "role=web", $"-encrypt={Key}", $"-config-file={config}", .. flags]);
+        return Start("n1", ["-tag", "role=web", $"-encrypt={Key}", $"-config-file={config}", SmallEvents(), .. flags]);
     }
 
     private void AssertPrints(string expected, string interpreter, string script, params string[] arguments)

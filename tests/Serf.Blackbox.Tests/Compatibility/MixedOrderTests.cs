@@ -6,7 +6,10 @@ using Xunit;
 
 namespace Serf.Blackbox.Compatibility;
 
-/// <summary>With <c>handler_concurrency</c> 1, the same handlers run in the same order as under the original.</summary>
+/// <summary>
+/// With <c>handler_concurrency</c> 1, the same handlers run in the same order as under the original. Without the
+/// setting, those for user events do.
+/// </summary>
 public sealed class MixedOrderTests : BlackboxTest
 {
     // Some commands stand twice, so that their place in the configuration depends on the event.
@@ -46,7 +49,8 @@ public sealed class MixedOrderTests : BlackboxTest
         string[] flags = [.. handlers.Select(handler => $"-event-handler={handler.Filters}=sh {script} {handler.Name}")];
         _peer = StartPeer("peer", flags);
         string[] serial = [.. flags, "-handler-concurrency=1", $"-join={_peer.Gossip}"];
-        _ours = [Start("plain", serial), Start("stored", [.. serial, $"-event-store={PathOf("store")}"])];
+        Agent swapped = Start("swapped", [.. flags, $"-join={_peer.Gossip}"]);
+        _ours = [Start("plain", serial), Start("stored", [.. serial, $"-event-store={PathOf("store")}"]), swapped];
         _ours[0].Process.WaitForOutput("EventMemberJoin: stored");
         Thread.Sleep(_coalescePeriod);
         Action[] steps =
@@ -63,13 +67,19 @@ public sealed class MixedOrderTests : BlackboxTest
 
         string[] expected = RunsOf(_peer);
         Assert.Contains("remove member-leave  guest", expected);
-        Assert.All(_ours, agent => Assert.Equal(expected, RunsOf(agent)));
+        Assert.All(_ours[..^1], agent => Assert.Equal(expected, RunsOf(agent)));
+        Assert.Equal(expected.Where(IsForUserEvent), RunsOf(swapped).Where(IsForUserEvent));
     }
+
+    private static bool IsForUserEvent(string line) => line.Contains(" user ", StringComparison.Ordinal);
 
     private void Send(string name) =>
         Cause($"user-event: {name}", () => _peer.Run("event", "-coalesce=false", name, $"{++_sentCount}"));
 
-    private void Ask() => Cause("query: load", () => _peer.Run("query", "-no-ack", "-timeout=1s", "load"));
+    // A query that has timed out would not run.
+    private void Ask() => Cause(
+        "query: load",
+        () => Keep(new SerfProcess(_peer.Binary, ["query", $"-rpc-addr={_peer.Rpc}", "-no-ack", "-timeout=10m", "load"])));
 
     private void SendCoalesced()
     {

@@ -176,7 +176,7 @@ public sealed class RpcDifferentialTests : BlackboxTest
     public void The_same_bytes_are_answered_alike()
     {
         Require.Peer();
-        Agent ours = Start("n1", "-tag", "role=web");
+        Agent ours = Start("n1", "-tag", "role=web", SmallEvents());
         Agent peer = StartPeer("n1", "-tag", "role=web");
 
         AssertAlike(_cases, ours, peer);

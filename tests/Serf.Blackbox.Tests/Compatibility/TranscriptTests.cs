@@ -57,7 +57,7 @@ public sealed partial class TranscriptTests : BlackboxTest
         SerfProcess agent = Keep(new SerfProcess(Binaries.Ours,
         [
             "agent", "-profile=local", $"-node={name}", $"-bind={_address}:{port}", $"-rpc-addr={_address}:{port + 1}",
-            $"-keyring-file={keyring}", .. flags,
+            $"-keyring-file={keyring}", SmallEvents(), .. flags,
         ]));
         agent.WaitForOutput("==> Log data will now stream in as it occurs:");
         return agent;

@@ -19,7 +19,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BlackboxTest
     private const int PerSecond = 20;
     private const string Token = "token of the control port";
 
-    private static readonly string[] _forth = ["variables", "before", "keep", "settings", "order", "swap", "after"];
+    private static readonly string[] _forth = ["variables", "before", "keep", "settings", "swap", "after"];
     private static readonly string[] _back = ["variables", "before", "back", "after", "done"];
 
     private readonly Runbook _runbook = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "migrating.md"));

@@ -108,9 +108,8 @@ public sealed class EverySetupTests : BlackboxTest
         Agent a = First();
         Second(a, Records("user", "b"));
 
-        // A signature takes 80 bytes of the limit.
-        string fitting = new('x', _setup == Setup.Signatures ? 390 : 470);
-        CliResult refused = Cli("event", $"-rpc-addr={a.Rpc}", "-coalesce=false", "big", new string('x', 1024));
+        string fitting = new('x', 9000);
+        CliResult refused = Cli("event", $"-rpc-addr={a.Rpc}", "-coalesce=false", "big", new string('x', 9216));
         Run(a, "event", "-coalesce=false", "big", fitting);
 
         Assert.Equal(1, refused.ExitCode);
@@ -292,6 +291,7 @@ public sealed class EverySetupTests : BlackboxTest
     private void Detaches()
     {
         Agent a = First(
+            "-handler-concurrency=64",
             $"-event-handler=user:holds=cat >> {PathOf("holds")}; ({Blocked}) &",
             $"-event-handler=user:detaches=({Blocked}; echo done >> {PathOf("ended")}) > /dev/null 2>&1 &");
         Run(a, "event", "-coalesce=false", "holds", "1");

@@ -103,7 +103,7 @@ public sealed class HandlerEdgeTests : BlackboxTest
         string config = Write("c.json", $"{{ \"event_handlers\": [\"user={Waiting()}\"] }}");
 
         // With a store, the new command takes the place of the old one, and waits for its run.
-        Agent agent = Start("n1", "-event-store=off", $"-config-file={config}");
+        Agent agent = Start("n1", "-event-store=off", "-handler-concurrency=64", $"-config-file={config}");
         agent.Run("event", "-coalesce=false", "first");
         AwaitRecorded("begun", 1);
 

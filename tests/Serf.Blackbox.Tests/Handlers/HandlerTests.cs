@@ -41,7 +41,7 @@ public sealed class HandlerTests : BlackboxTest
 
         agent.Run("event", "-coalesce=false", "deploy", "v7");
         Assert.Equal(
-            $"OF_THE_AGENT=kept;SERF_EVENT=user;SERF_EVENT_ATTEMPT=1;SERF_EVENT_ID=*;SERF_EVENT_TIME=*;"
+            $"OF_THE_AGENT=kept;SERF_EVENT=user;SERF_EVENT_ATTEMPT=1;SERF_EVENT_ID=*;SERF_EVENT_TIME=*;SERF_PAYLOAD_SIZE=2;"
             + $"{self}SERF_SENDER=hub;{tags}SERF_USER_EVENT=deploy;SERF_USER_LTIME=1;\nv7\n[end]",
             Regex.Replace(AwaitDump("user", 1), "(?<=SERF_EVENT_(ID|TIME)=)[^;]+", "*"));
         agent.Run("event", "-coalesce=false", "newline", "ends with newline\n");
@@ -133,6 +133,7 @@ public sealed class HandlerTests : BlackboxTest
             "n1",
             "-profile=local",
             $"-join={other.Gossip}",
+            "-handler-concurrency=64",
             $"-event-handler=user:go={slow}",
             $"-event-handler=user={Recorder("quick")}");
         other.AwaitStatuses("n1=alive other=alive");
@@ -268,7 +269,7 @@ public sealed class HandlerTests : BlackboxTest
         }
 
         Assert.Matches(
-            "^SERF_EVENT=query;SERF_QUERY_LTIME=\\d+;SERF_QUERY_NAME=uptime;SERF_RPC_ADDR=[0-9.:]+;"
+            "^SERF_EVENT=query;SERF_PAYLOAD_SIZE=10;SERF_QUERY_LTIME=\\d+;SERF_QUERY_NAME=uptime;SERF_RPC_ADDR=[0-9.:]+;"
             + "SERF_SELF_NAME=n1;SERF_SELF_ROLE=lb;SERF_SENDER=asker;"
             + "SERF_TAG_ROLE=lb;\nsince when\n\\[end\\]$",
             AwaitDump("query", 1));

@@ -10,7 +10,7 @@ public sealed class MemberOrderTests : BlackboxTest
     [Fact]
     public void A_script_waits_for_an_earlier_member_event_and_other_handlers_do_not()
     {
-        Agent agent = StartWithOpenJoin($"-event-handler=member-update,user={Recorder("mixed")}");
+        Agent agent = StartWithOpenJoin("-handler-concurrency=64", $"-event-handler=member-update,user={Recorder("mixed")}");
 
         agent.Run("tags", "-set", "role=web");
         AwaitRecorded("mixed", 1);

@@ -60,6 +60,9 @@ public abstract class BlackboxTest : IDisposable
 
     protected string PathOf(string name) => Path.Combine(Folder, name);
 
+    /// <summary>The flag that gives an agent HashiCorp Serf's limit for the size of events.</summary>
+    protected string SmallEvents() => "-config-file=" + Write("small-events.json", """{ "user_event_size_limit": 512 }""");
+
     protected string Write(string name, string text)
     {
         File.WriteAllText(PathOf(name), text.ReplaceLineEndings("\n"));

@@ -89,8 +89,8 @@ public sealed class FewWordsTests : InviteTest
         Machine web1 = First();
 
         CliResult result = CliResult.Of(
-            "/bin/sh", "-c", $"{Binaries.Ours} event -rpc-addr=unix://{web1.Socket} {flag} big {new string('x', 1400)} 2>&1");
+            "/bin/sh", "-c", $"{Binaries.Ours} event -rpc-addr=unix://{web1.Socket} {flag} big {new string('x', 9400)} 2>&1");
 
-        Assert.Matches("^Error sending event: .* before encoding\nHint: .*-file=.*user_event_size_limit.*\n$", result.Output);
+        Assert.Matches("^Error sending event: .* before encoding. .*-file=.*\n$", result.Output);
     }
 }

@@ -165,7 +165,7 @@ public sealed class KeyAtHandTests : MixedTest
     [Fact]
     public void What_has_no_room_for_an_unasked_signature_goes_unsigned_to_the_nodes_that_need_none()
     {
-        Agent open = Node("open", null);
+        Agent open = Node("open", null, SmallEvents());
         Node("strict", open, _strict);
         open.AwaitStatuses("open=alive strict=alive", Patience);
         string text = new('x', 400);
@@ -193,7 +193,7 @@ public sealed class KeyAtHandTests : MixedTest
     [Fact]
     public void If_all_nodes_need_the_signature_the_error_says_that_it_takes_the_room()
     {
-        Agent web = Node("web", null, _strict);
+        Agent web = Node("web", null, _strict, SmallEvents());
         string text = new('x', 400);
         string[] scripts =
         [

@@ -81,7 +81,7 @@ public sealed class ClusterUserEventTests
     public void Sizes_are_checked_before_and_after_encoding()
     {
         ClusterWorld world = new(5);
-        SerfHost host = world.Add("n0");
+        SerfHost host = world.Add("n0", ClusterWorld.Plain with { UserEventSizeMax = 512 });
         Assert.Equal(
             "user event exceeds configured limit of 512 bytes before encoding",
             host.SendEvent("name", new byte[509]));
@@ -258,15 +258,30 @@ public sealed class ClusterUserEventTests
     {
         ClusterWorld world = new(16);
         SerfHost host = world.Add("n0", ClusterWorld.Plain with { UserCoalescePeriod = TimeSpan.FromSeconds(3) });
+        host.SendEvent("bar");
         host.SendEvent("foo", [1], coalesce: true);
         host.SendEvent("foo", [2], coalesce: true);
-        host.SendEvent("bar");
         Assert.Equal(["user bar"], host.Events.Skip(1));
         world.Run(0.999);
         Assert.Equal(0, host.CountOf("user foo"));
         world.Run(0.002);
         Assert.Equal([2], Assert.Single(
             host.Delivered.OfType<UserEvent>(), userEvent => userEvent.Name.ToString() == "foo").Payload!);
+    }
+
+    [Theory]
+    [InlineData(2)]
+    [InlineData(1000)]
+    public void An_event_that_is_not_merged_follows_the_earlier_ones_of_its_sender(int heldCount)
+    {
+        ClusterWorld world = new(16);
+        SerfHost host = world.Add("n0", ClusterWorld.Plain with { UserCoalescePeriod = TimeSpan.FromSeconds(3) });
+        List<string> names = [.. Enumerable.Range(0, heldCount).Select(static number => $"held{number}")];
+        names.ForEach(name => host.SendEvent(name, coalesce: true));
+
+        host.SendEvent("last");
+
+        Assert.Equal([.. names.Select(static name => $"user {name}"), "user last"], host.Events.Skip(1));
     }
 
     [Fact]

@@ -10,7 +10,7 @@ public sealed class OrderWorldTests
 {
     [Fact]
     [Trait("Category", "Long")]
-    public void Scripts_keep_both_orders_and_wait_for_nothing_else()
+    public void Scripts_keep_each_order_and_wait_for_nothing_else()
     {
         SortedDictionary<string, int> sights = [];
 
@@ -19,7 +19,10 @@ public sealed class OrderWorldTests
 
         Assert.Empty(failures);
         Assert.All(
-            ["member script held", "late script passed", "burst", "restart with a backlog"],
+            [
+                "member script held", "user script held", "late script passed", "burst", "restart with a backlog",
+                "missed departure",
+            ],
             sight => Assert.True(sights.GetValueOrDefault(sight) > 0, sight));
     }
 }

@@ -80,6 +80,9 @@ public sealed class BatchPremiseTests
     [InlineData("good", "later")]
     public void A_handler_that_lags_does_not_refuse_what_another_has_run(string before, string? after)
     {
+        // Only scripts that run in parallel can lag behind each other.
+        _server.Concurrency = 4;
+        _server.Agent!.Handlers.Do(static scheduler => scheduler.Concurrency = 4);
         _isForced = true;
         Send("slow", hasPremise: false);
         _cluster.Run(5);

@@ -18,7 +18,7 @@ public sealed class AwakeHandlersTests : IHandlerHost, IJobObserver, IHandlerChe
 
     public AwakeHandlersTests()
     {
-        _scheduler = new(this, this, queueDepthMax: 100) { ProcessCountMax = 2 };
+        _scheduler = new(this, this, queueDepthMax: 100) { Concurrency = 2 };
         _scheduler.Table.Supplier = new JobSlots(_scheduler, this, this);
         _scheduler.Table.Checkpoints = this;
         Configure(queueCount: 200);

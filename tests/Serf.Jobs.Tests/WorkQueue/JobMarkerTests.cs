@@ -198,7 +198,7 @@ public sealed class JobMarkerTests
         ClusterWorld world = new(1);
         foreach (ProgramRelease own in (ProgramRelease[])[ProgramRelease.Current, ProgramRelease.Current, release])
         {
-            SerfOptions options = ClusterWorld.Plain with { AnnouncedRelease = own };
+            SerfOptions options = ClusterWorld.Plain with { AnnouncedRelease = own, UserEventSizeMax = 512 };
             SerfHost host = world.Add($"n{world.Hosts.Count}", options, store: new MemoryDirectory());
             host.Serf.Jobs.WorkQueue.Configure(world.Hosts.Count == 1 ? [.. HandlerRule.Parse(handler)] : [], 1, world.Now);
             if (world.Hosts.Count > 1)

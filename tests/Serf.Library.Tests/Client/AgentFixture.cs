@@ -26,6 +26,8 @@ internal sealed class AgentFixture(string program) : ClusterFixture
 
     public override int TagsSizeMax => 512;
 
+    public override int EventSizeMax => program == AgentProcess.Peer ? 512 : base.EventSizeMax;
+
     public override async Task<ISerfCluster> AddAsync(string name, IReadOnlyDictionary<string, string> tags, bool votes)
     {
         AgentProcess agent = NewAgent(name);

@@ -173,7 +173,8 @@ public abstract class ClusterContract(ClusterFixture fixture) : IAsyncDisposable
     public async Task Bad_input_is_an_argument_exception_and_the_member_goes_on()
     {
         ISerfCluster a = await fixture.AddAsync("a", Role("web"), votes: false);
-        await AssertTooLargeAsync(512, 600, () => fixture.RunAsync(a.PublishAsync("e", new byte[600])));
+        await AssertTooLargeAsync(
+            fixture.EventSizeMax, 9300, () => fixture.RunAsync(a.PublishAsync("e", new byte[9300])));
         await AssertTooLargeAsync(1024, 2000, () => AskAsync(a, "q", new(), new byte[2000]));
         await AssertTooLargeAsync(fixture.TagsSizeMax, 600, () => fixture.RunAsync(
             a.UpdateTagsAsync(new Dictionary<string, string?> { ["big"] = new('x', 600) })));

@@ -42,6 +42,8 @@ public abstract class ClusterFixture : IAsyncDisposable
     /// <summary>A node of the library always leaves room for its release.</summary>
     public virtual int TagsSizeMax => 507;
 
+    public virtual int EventSizeMax => 9216;
+
     /// <summary>Starts a member that joins the earlier ones. The fixture disposes it.</summary>
     /// <param name="votes">The member keeps votes, if the implementation has claims.</param>
     public abstract Task<ISerfCluster> AddAsync(string name, IReadOnlyDictionary<string, string> tags, bool votes);

@@ -77,8 +77,8 @@ public sealed class CallSignerTests
         ISerfCluster signed = await test.AddAsync("signed");
         await using IAsyncDisposable worker = await plain.HandleJobsAsync("mail", static (_, _) => default);
 
-        await plain.PublishAsync("e", new byte[440]);
-        await Assert.ThrowsAsync<ArgumentException>(() => signed.PublishAsync("e", new byte[440]).AsTask());
+        await plain.PublishAsync("e", new byte[9130]);
+        await Assert.ThrowsAsync<ArgumentException>(() => signed.PublishAsync("e", new byte[9130]).AsTask());
         string[] ids = [await signed.SendJobAsync("mail", "same"), await signed.SendJobAsync("mail", "same")];
 
         Assert.NotEqual(ids[0], ids[1]);

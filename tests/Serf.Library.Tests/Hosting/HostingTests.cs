@@ -31,9 +31,10 @@ public sealed class HostingTests
         Assert.Equal(["x", "y", "z"], options.Node.Join);
         Assert.Equal(new Dictionary<string, string> { ["role"] = "web", ["empty"] = "" }, options.Node.Tags);
         Assert.Equal(
-            ("a", NetworkProfile.Wan, TimeSpan.FromSeconds(9), "12", "t", 512),
+            ("a", NetworkProfile.Wan, TimeSpan.FromSeconds(9), "12", "t", 9216),
             (options.Node.Name, options.Node.Profile, options.Node.RetryInterval, options.Node.Label, options.Token,
                 options.Node.EventSizeLimit));
+        Assert.Null(options.Node.GivenEventSizeLimit);
     }
 
     [Theory]

@@ -39,7 +39,7 @@ internal sealed class AgentHandlers : HandlerCallbacks, IAgentHandlers, IHandler
         _workQueue = new WatchedWorkQueue(agent);
         _handlers = new NodeHandlers(this, this, queueDepthMax: 64, this);
         _scheduler = _handlers.Scheduler;
-        _scheduler.ProcessCountMax = Machine.ProcessCountMax;
+        _scheduler.Concurrency = Machine.Concurrency;
         _scheduler.StoredEnd = _end;
         _scheduler.Retries = Machine.Retries;
         _scheduler.Gate = agent.Gate;
@@ -69,6 +69,8 @@ internal sealed class AgentHandlers : HandlerCallbacks, IAgentHandlers, IHandler
     public ulong FirstNeeded => _scheduler.Table.FirstNeeded;
 
     public long Now => (World.Now - SimWorld.Origin).Ticks / TimeSpan.TicksPerMillisecond;
+
+    public Instant Clock => World.Now;
 
     public long WallTime => _agent.WallTime;
 

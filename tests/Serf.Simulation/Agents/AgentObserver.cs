@@ -55,6 +55,11 @@ internal abstract class AgentObserver
     {
     }
 
+    /// <summary>The node delivers a member event.</summary>
+    public virtual void OnMemberEvent(SimAgent agent, MemberEvent memberEvent)
+    {
+    }
+
     /// <summary>A handler that is behind gets events from the store.</summary>
     public virtual void OnEventsRead(SimAgent agent, IReadOnlyList<UserEvent> events)
     {

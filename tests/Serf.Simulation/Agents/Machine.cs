@@ -77,7 +77,10 @@ internal sealed class Machine
     /// <summary>Its <see cref="Handlers"/> are in <c>event_workers</c>. Only for <c>one:</c> handlers.</summary>
     public bool HasPersistentHandlers { get; set; }
 
-    public int ProcessCountMax { get; set; } = 4;
+    /// <summary>The setting <c>handler_concurrency</c>; null for none.</summary>
+    public int? Concurrency { get; set; }
+
+    public int ProcessCountMax => Concurrency ?? Limits.HandlerCountMax;
 
     /// <summary>Null unless these run in place of the workloads' programs, and for member events too.</summary>
     public OrderedScripts? Scripts { get; set; }

@@ -30,6 +30,12 @@ internal sealed class ObservedHost(SimAgent agent, SimHost process, HostSetup se
         {
             Observe(userEvent, isMerging: false);
         }
+        else if (serfEvent is MemberEvent memberEvent)
+        {
+            // The member list knows nothing of those that went before the start. DepartureChecker judges them.
+            Cluster.Tell(observer => observer.OnMemberEvent(agent, memberEvent));
+            _process.Observe(new MemberEvent(memberEvent.Kind, [.. memberEvent.Members.Where(_process.HasListed)]));
+        }
         else
         {
             _process.Observe(serfEvent);

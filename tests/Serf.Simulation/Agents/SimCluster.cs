@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Simulation.Nodes;
+using Serf.Simulation.Order;
 using Serf.Simulation.Queries;
 using Serf.Simulation.Reports;
 using Serf.Simulation.Stores;
@@ -33,7 +34,8 @@ internal sealed class SimCluster(SimWorld world)
 
     public IEnumerable<SimAgent> Agents => Machines.Select(static machine => machine.Agent).OfType<SimAgent>();
 
-    public List<AgentObserver> Observers { get; } = [];
+    public List<AgentObserver> Observers { get; } =
+        [new SenderOrderChecker(), new ScriptTurnChecker(), new DepartureChecker()];
 
     /// <summary>Null if a machine has a configured store unless its scenario changes that.</summary>
     public DefaultStores? DefaultStores { get; set; }

@@ -47,7 +47,7 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
             Machine machine = _cluster.Add();
             _commands.Equip(machine);
             machine.Handlers.AddRange(hasQueue ? ["user=any", "one:run=job"] : ["user=any"]);
-            (machine.ProcessCountMax, machine.Retries) = (2, machine.Retries with { KeepsOrder = false });
+            (machine.Concurrency, machine.Retries) = (2, machine.Retries with { KeepsOrder = false });
             configure?.Invoke(machine);
         }
 

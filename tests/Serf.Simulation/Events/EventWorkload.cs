@@ -19,7 +19,7 @@ internal sealed class EventWorkload : Workload
     {
         ArrivalRecord arrivals = new(cluster);
         _checker = new EventRunChecker(cluster, arrivals);
-        cluster.Observers.AddRange([arrivals, _checker, new AwaitedOrderChecker()]);
+        cluster.Observers.AddRange([arrivals, _checker]);
     }
 
     public override void Equip(Machine machine)

@@ -41,7 +41,7 @@ internal sealed class FullWorld(
         machine.Lifetime = random.Below(5) == 0 ? NodeLifetime.Ephemeral : NodeLifetime.Lasting;
         machine.ChangesName = machine.Slot > 1 && !keepsName && random.Below(3) == 0;
         machine.Retries = new HandlerRetryPolicy(random.Below(3), KeepsOrder: random.Below(2) == 0, TimeSpan.Zero);
-        machine.ProcessCountMax = 2 + random.Below(7);
+        machine.Concurrency = random.Below(7) is >= 4 and int drawn ? drawn - 2 : null;
         machine.Skew = (long)random.Between(-300, 300);
     }
 

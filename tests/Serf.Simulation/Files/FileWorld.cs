@@ -162,7 +162,7 @@ internal sealed class FileWorld(ulong seed, SortedDictionary<string, int> sights
     {
         Found(4 + _random.Below(5), static machine =>
         {
-            machine.ProcessCountMax = 1;
+            machine.Concurrency = 1;
             return 1;
         });
         Machines[2].Agent!.Kill(isPowerLost: true);
@@ -198,7 +198,7 @@ internal sealed class FileWorld(ulong seed, SortedDictionary<string, int> sights
         Create(count + 4, drawsFaults: true, hasJobs: _random.Below(3) == 0);
         Machines.ForEach(Files.Equip);
         Machines.ForEach(
-            machine => (machine.FileStoreSize, machine.ProcessCountMax) = (storeSize, 1 + _random.Below(3)));
+            machine => (machine.FileStoreSize, machine.Concurrency) = (storeSize, DrawConcurrency()));
         Start(count);
         Cluster.World.Chaos.Resume();
         Files.Begin();
@@ -214,4 +214,6 @@ internal sealed class FileWorld(ulong seed, SortedDictionary<string, int> sights
         // Each lost set of files takes three attempts of two minutes.
         Cluster.RunUntil(Files.Unfinished, 600 + (400 * Files.Checker.Sends.Count), step: 1);
     }
+
+    private int? DrawConcurrency() => _random.Below(3) is > 0 and int count ? count : null;
 }

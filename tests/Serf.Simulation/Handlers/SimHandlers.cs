@@ -44,7 +44,7 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
         _random = machine.Random;
         _end = end;
         _startedAt = world.Now;
-        _runs = new HandlerScheduler(this, this, QueueDepthMax) { ProcessCountMax = ProcessCountMax };
+        _runs = new HandlerScheduler(this, this, QueueDepthMax) { Concurrency = ProcessCountMax };
         _runs.Table.Checkpoints = machine.Checkpoints;
         _runs.StoredEnd = end;
         _runs.Table.InterruptedDelay = TimeSpan.FromSeconds(2);

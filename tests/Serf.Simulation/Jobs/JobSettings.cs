@@ -22,7 +22,7 @@ internal sealed class JobSettings
 
     public JobSettings(Machine machine, JobWorldOptions options)
     {
-        (_machine, machine.ProcessCountMax) = (machine, 2);
+        (_machine, machine.Concurrency) = (machine, 2);
         if (options.Roles?[machine.Slot] is { } role)
         {
             machine.AnnouncedRelease = role == JobRole.WithoutRelease ? default : ProgramRelease.Current;

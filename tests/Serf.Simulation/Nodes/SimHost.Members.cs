@@ -30,6 +30,9 @@ internal sealed partial class SimHost
 
     public void Observe(SerfEventKind kind, MemberInfo member) => _lastEvents[member.Name] = kind;
 
+    /// <summary>The member has been in the node's list since its start.</summary>
+    public bool HasListed(MemberInfo member) => _lastEvents.ContainsKey(member.Name);
+
     private bool IsUnreaped(MemberInfo member) =>
         _lastEvents.TryGetValue(member.Name, out SerfEventKind kind) && kind != SerfEventKind.MemberReap;
 

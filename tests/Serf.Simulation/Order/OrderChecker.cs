@@ -26,7 +26,11 @@ internal sealed class OrderChecker(Machine machine)
     /// <summary>A restart now would interrupt no stored event, whose retry may wait while others run.</summary>
     public bool RunsNoStoredEvent => _due is [{ StartedAt: not null, IsStored: false }, ..];
 
-    private bool IsSerial => machine.ProcessCountMax == 1;
+    public bool HasStoredEvents => _due.Exists(static run => run.IsStored);
+
+    private bool IsSerial => machine.Concurrency == 1;
+
+    private bool IsByKind => machine.Concurrency is null;
 
     private Instant Now => machine.Cluster.World.Now;
 
@@ -54,7 +58,7 @@ internal sealed class OrderChecker(Machine machine)
         }
 
         run.StartedAt = Now;
-        machine.Cluster.See("late script passed", !IsSerial && EarlierMemberRuns(run).Any());
+        machine.Cluster.See("late script passed", !IsSerial && MemberRunsAhead(run).Any());
         return FindHolder(run) is { } holder ? $"{run} overtakes {holder}" : null;
     }
 
@@ -62,7 +66,7 @@ internal sealed class OrderChecker(Machine machine)
     {
         NoteLateRuns();
         _due.RemoveAll(run => run.Command == command && run.StartedAt is not null);
-        if (!_due.Exists(run => run.Command == command))
+        if (!_due.Exists(run => run.Command == command && run.Event is MemberEvent))
         {
             _late.Remove(command);
         }
@@ -72,6 +76,7 @@ internal sealed class OrderChecker(Machine machine)
     public void OnStop()
     {
         _due.RemoveAll(static run => !run.IsStored);
+        _late.Clear();
         _idle = null;
     }
 
@@ -80,8 +85,11 @@ internal sealed class OrderChecker(Machine machine)
     {
         Run? before = _idle;
         HashSet<string> busy = [.. _due.Where(static run => run.StartedAt is not null).Select(static run => run.Command)];
-        List<Run> free = [.. _due.DistinctBy(static run => run.Command).Where(run => !busy.Contains(run.Command))];
-        machine.Cluster.See("member script held", !IsSerial && free.Exists(run => FindHolder(run) is not null));
+        List<Run> free =
+            [.. _due.DistinctBy(static run => (run.Command, run.Event.GetType())).Where(run => !busy.Contains(run.Command))];
+        List<Run> held = IsSerial ? [] : free.FindAll(run => FindHolder(run) is not null);
+        machine.Cluster.See("member script held", held.Exists(static run => run.Event is MemberEvent));
+        machine.Cluster.See("user script held", held.Exists(static run => run.Event is UserEvent));
         _idle = busy.Count < machine.ProcessCountMax ? free.Find(run => FindHolder(run) is null) : null;
         return _idle is not null && _idle == before ? $"on {machine}, {_idle} waits for nothing" : null;
     }
@@ -99,16 +107,35 @@ internal sealed class OrderChecker(Machine machine)
             return _due[0] == run ? null : _due[0];
         }
 
+        if (IsByKind && run.Event is UserEvent)
+        {
+            return _due.TakeWhile(earlier => earlier != run).FirstOrDefault(static earlier => earlier.Event is UserEvent);
+        }
+
         NoteLateRuns();
-        return EarlierMemberRuns(run).FirstOrDefault(earlier => !_late.Contains(earlier.Command));
+        return MemberRunsAhead(run).FirstOrDefault(earlier => !_late.Contains(earlier.Command));
     }
 
-    private IEnumerable<Run> EarlierMemberRuns(Run run) => HandlesOnlyMembers(run.Command)
-        ? _due.TakeWhile(earlier => !earlier.IsFor(run.Event)).Where(earlier => HandlesOnlyMembers(earlier.Command))
-        : [];
+    private IEnumerable<Run> MemberRunsAhead(Run run)
+    {
+        if (!IsByKind)
+        {
+            return HandlesOnlyMembers(run.Command)
+                ? _due.TakeWhile(earlier => !earlier.IsFor(run.Event)).Where(earlier => HandlesOnlyMembers(earlier.Command))
+                : [];
+        }
 
-    private void NoteLateRuns() =>
-        _late.UnionWith(_due.Where(run => Now - run.StartedAt > _holdMax).Select(static run => run.Command));
+        // Nothing waits for a script that is busy with another kind of event.
+        IEnumerable<Run> running = _due.Where(static other => other.StartedAt is not null);
+        IEnumerable<Run> earlier = _due.TakeWhile(other => other != run)
+            .Where(other => !running.Any(busy => busy.Command == other.Command));
+        return run.Event is MemberEvent
+            ? running.Concat(earlier).Where(other => other.Event is MemberEvent && other.Command != run.Command)
+            : [];
+    }
+
+    private void NoteLateRuns() => _late.UnionWith(
+        _due.Where(run => run.Event is MemberEvent && Now - run.StartedAt > _holdMax).Select(static run => run.Command));
 
     private bool HandlesOnlyMembers(string command) => Rules().All(
         rule => rule.Command != command || rule.Filter.StartsWith("member-", StringComparison.Ordinal));

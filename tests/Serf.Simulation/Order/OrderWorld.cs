@@ -8,12 +8,13 @@ using Serf.Simulation.Agents;
 namespace Serf.Simulation.Order;
 
 /// <summary>
-/// Members come and go, and clients send events and queries, while two machines run scripts for them: one with a single
-/// process, and one with several. Times are in seconds.
+/// Members come and go, and clients send events and queries, while three machines run scripts for them: one with a single
+/// process, one with several, and one without the setting. Times are in seconds.
 /// </summary>
 internal sealed class OrderWorld
 {
-    private const int MachineCount = 5;
+    private const int MachineCount = 6;
+    private const int ScriptedCount = 3;
 
     private static readonly string[] _names = ["deploy", "restart"];
 
@@ -45,6 +46,11 @@ internal sealed class OrderWorld
 
     private Machine Parallel => _cluster.Machines[1];
 
+    private Machine Plain => _cluster.Machines[2];
+
+    private IEnumerable<OrderChecker> Checkers =>
+        _cluster.Machines.Take(ScriptedCount).Select(static machine => machine.Scripts!.Checker);
+
     private bool HasStores => _seed % 3 > 0;
 
     // Handlers read from the store after a restart or a burst. They do not coalesce those events.
@@ -60,8 +66,9 @@ internal sealed class OrderWorld
             _cluster.Add();
         }
 
-        Equip(Serial, processCount: 1);
-        Equip(Parallel, processCount: 2 + Random.Below(8));
+        Equip(Serial, concurrency: 1);
+        Equip(Parallel, concurrency: 2 + Random.Below(8));
+        Equip(Plain, concurrency: null);
         _cluster.Form(MachineCount);
         int burstSecond = HasBacklogs ? Random.Below(200) : -1;
         for (int second = 0; second < 90; second++)
@@ -76,15 +83,15 @@ internal sealed class OrderWorld
             RunSecond();
         }
 
-        while (Serial.Scripts!.Checker.DueCount + Parallel.Scripts!.Checker.DueCount > 0)
+        while (Checkers.Any(static checker => checker.DueCount > 0))
         {
             RunSecond();
         }
     }
 
-    private void Equip(Machine machine, int processCount)
+    private void Equip(Machine machine, int? concurrency)
     {
-        machine.ProcessCountMax = processCount;
+        machine.Concurrency = concurrency;
         machine.Retries = machine.Retries with { Count = 0 };
         machine.Handlers.AddRange(Random.Shuffled([.. _handlers]).Skip(Random.Below(4)));
         machine.Scripts = new OrderedScripts(machine);
@@ -99,24 +106,30 @@ internal sealed class OrderWorld
         switch (Random.Below(12))
         {
             case 0 or 1:
-                ChangeMember(_cluster.Machines[2 + Random.Below(MachineCount - 2)]);
+                ChangeMember(_cluster.Machines[ScriptedCount + Random.Below(MachineCount - ScriptedCount)]);
                 break;
             case 2:
                 Send(count: 1 + Random.Below(2));
                 break;
             case 3:
-                SimAgent asked = _cluster.Machines[Random.Below(2)].Agent!;
-                QueryEvent query = new(1, 1, ByteString.FromText("load"), null, default, default, 0, default);
+                SimAgent asked = _cluster.Machines[Random.Below(ScriptedCount)].Agent!;
+                QueryEvent query = new(1, 1, ByteString.FromText("load"), null, default, default, 0, Instant.Never);
                 asked.Enter(_ => asked.Link.Deliver(query));
                 break;
             case 4:
-                _cluster.Machines[Random.Below(2)].Agent!.Reload();
+                _cluster.Machines[Random.Below(ScriptedCount)].Agent!.Reload();
                 break;
             case 5 when HasBacklogs && Random.Below(3) == 0 && Serial.Scripts!.Checker.RunsNoStoredEvent:
                 Serial.Agent!.Stop();
                 Serial.Scripts.Checker.OnStop();
                 _cluster.See("restart with a backlog", Serial.Scripts.Checker.DueCount > 0);
                 _cluster.Start(Serial);
+                break;
+            case 6 when HasStores && Random.Below(3) == 0 && !Plain.Scripts!.Checker.HasStoredEvents:
+                Plain.Agent!.Stop();
+                Plain.Scripts.Checker.OnStop();
+                ChangeMember(_cluster.Machines[^1]);
+                _cluster.Start(Plain);
                 break;
         }
     }
@@ -151,7 +164,9 @@ internal sealed class OrderWorld
     private void RunSecond()
     {
         _cluster.Run(1);
-        Scenarios.Require(Serial.Scripts!.Checker.FindNeedlessWait());
-        Scenarios.Require(Parallel.Scripts!.Checker.FindNeedlessWait());
+        foreach (OrderChecker checker in Checkers)
+        {
+            Scenarios.Require(checker.FindNeedlessWait());
+        }
     }
 }

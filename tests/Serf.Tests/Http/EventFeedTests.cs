@@ -36,6 +36,29 @@ public sealed class EventFeedTests
         Assert.Equal(["user deploy", "member-join db1"], Read(some));
     }
 
+    [Theory]
+    [InlineData("", new[] { "user mine", "user web" })]
+    [InlineData("&all=true", new[] { "user mine", "user theirs", "user web", "user db" })]
+    public void Events_for_other_nodes_come_only_on_request(string parameter, string[] expected)
+    {
+        static Tags Role(string role) => Tags.From([new(ByteString.FromText("role"), ByteString.FromText(role))]);
+        HttpFixture bed = new();
+        bed.Feeds.OwnTags = static () => Role("web");
+        bed.Get("/v1/events?type=user" + parameter);
+        (string Name, EventTarget Target)[] sent =
+        [
+            ("mine", new([bed.Feeds.Node], Tags.Empty)), ("theirs", new([ByteString.FromText("other")], Tags.Empty)),
+            ("web", new([], Role("web"))), ("db", new([], Role("db"))),
+        ];
+
+        Array.ForEach(sent, one => bed.Deliver(new(1, one.Target.AddTo(ByteString.FromText(one.Name)), null, false)));
+
+        Assert.Equal(expected, Read(bed));
+    }
+
+    [Fact]
+    public void A_pattern_is_refused() => Assert.Equal(400, new HttpFixture().Get("/v1/events?type=user:cache.*").Status);
+
     [Fact]
     public void A_client_that_was_away_goes_on_behind_its_last_event()
     {

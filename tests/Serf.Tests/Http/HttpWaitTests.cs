@@ -90,7 +90,7 @@ public sealed class HttpWaitTests
 
         string answer = bed.Send($"POST /v1/event/qq HTTP/1.0\nContent-Length: 10000\n\n{new string('x', 10_000)}");
 
-        Assert.Contains("\\\"qq\\\" is no queue", answer + bed.Take(), StringComparison.Ordinal);
+        Assert.Matches("-file=.*qq.. is no queue", answer + bed.Take());
     }
 
     [Fact]

@@ -311,7 +311,7 @@ internal sealed class AgentLifecycle(
         // Scripts that wait for each other keep their order for as long as they can still be started afterwards.
         if (isAwaited && !TryAwaitDrain(end + -TimeSpan.FromMilliseconds(HandlerDrainMillisecondsMax / 2)))
         {
-            agent.Handlers.Do(static scheduler => scheduler.MemberOrder.End());
+            agent.Handlers.Do(static scheduler => scheduler.Order.End());
             _ = TryAwaitDrain(end);
         }
     }

@@ -40,6 +40,9 @@ internal sealed class AgentConfig
     /// <summary>The directory of the event store; empty for none.</summary>
     public string StorePath => DefaultStore.Length > 0 ? DefaultStore : ConfiguredStore;
 
+    /// <summary>Null if it is not set.</summary>
+    public int? HandlerConcurrency => Has(Settings.HandlerConcurrency) ? Get(Settings.HandlerConcurrency) : null;
+
     public NodeLifetime Lifetime =>
         Has(Settings.Ephemeral) ? NodeLifetime.Ephemeral
         : Has(Settings.ReturnsAfterStop) ? NodeLifetime.Lasting

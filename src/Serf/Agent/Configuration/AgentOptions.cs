@@ -192,6 +192,9 @@ internal sealed record AgentOptions
         {
             // A node with a lifetime has a configuration that HashiCorp Serf cannot run, so its log may differ.
             IsBrief = Lifetime != NodeLifetime.Unspecified,
+
+            // With a limit of attempts, quicker ones would make the agent exit sooner.
+            StartsQuickly = !Config.Has(Settings.RetryInterval) && Get(Settings.RetryCountMax) <= 0,
         };
 
     /// <summary>The settings of the cluster layer.</summary>
@@ -212,7 +215,7 @@ internal sealed record AgentOptions
         TombstoneTimeout = Get(Settings.TombstoneTimeout),
         QueryResponseSizeMax = Get(Settings.QueryResponseSizeMax),
         QuerySizeMax = Get(Settings.QuerySizeMax),
-        UserEventSizeMax = Get(Settings.UserEventSizeMax),
+        UserEventSizeMax = Config.Has(Settings.UserEventSizeMax) ? Get(Settings.UserEventSizeMax) : null,
         NameConflictResolution = !Get(Settings.DisableNameResolution),
         ValidateNodeNames = Get(Settings.ValidateNodeNames),
         DisableCoordinates = Get(Settings.DisableCoordinates),

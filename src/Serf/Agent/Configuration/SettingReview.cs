@@ -67,21 +67,24 @@ internal sealed class SettingReview(AgentConfig config, bool isForVariables = fa
         return review.Finish();
     }
 
-    /// <summary>The warnings about queues that run fewer jobs at once than their handlers say.</summary>
+    /// <summary>The warnings about handlers that run fewer jobs or queries at once than their options say.</summary>
     public static List<AgentWarning> OfQueues(AgentConfig config, List<HandlerRule> handlers)
     {
         SettingReview review = new(config);
-        int limit = config.Get(Settings.HandlerConcurrency);
+        int limit = config.HandlerConcurrency ?? Limits.HandlerCountMax;
         foreach (HandlerRule rule in handlers)
         {
             // Persistent handlers do not count toward the limit.
             if (!rule.IsWorker && rule.Options.Concurrency > limit)
             {
+                (string subject, string runs) = rule.Filter.IsForJobs
+                    ? ($"queue {GoText.Quote(rule.Filter.Name.ToString())}", "jobs")
+                    : ($"handler for {GoText.Quote(rule.Filter.ToString())}", "queries");
                 review.Warn(
                     Settings.HandlerConcurrency,
-                    $"The queue {GoText.Quote(rule.Filter.Name.ToString())} has "
+                    $"The {subject} has "
                     + $"concurrency:{rule.Options.Concurrency}, but 'handler_concurrency' limits all scripts together "
-                    + $"to {limit}, so other scripts also wait for its jobs: raise that setting");
+                    + $"to {limit}, so other scripts also wait for its {runs}: raise that setting");
             }
         }
 

@@ -1,7 +1,6 @@
 // Longer than 600 lines: it is one table, whose order would be undefined across several files.
 using System;
 using System.Collections.Generic;
-using Serf.Primitives;
 using Serf.Swim;
 
 namespace Serf.Agent.Configuration;
@@ -291,8 +290,9 @@ internal static class Settings
 
     public static readonly NumberSetting UserEventSizeMax = new("user_event_size_limit", Events)
     {
-        Default = 512,
-        Help = "Maximum bytes of an encoded user event, up to 9216. It does not apply to jobs.",
+        ComputedDefault = "9216, or 512 while HashiCorp Serf is a member",
+        Help = "Maximum bytes of an encoded user event, up to 9216. It does not apply to jobs. For commands and "
+            + "deploys, the default is 512.",
     };
 
     public static readonly ListSetting StartJoin = new("start_join", Joining)
@@ -341,11 +341,10 @@ internal static class Settings
 
     public static readonly NumberSetting HandlerConcurrency = new("handler_concurrency", Events)
     {
-        Default = Limits.HandlerCountMax,
         Flag = "handler-concurrency=N",
-        Help = "Maximum handlers running at once. The upper limit is 64. A handler runs in parallel with "
-            + "itself only with the `concurrency:` option. With 1, handlers run in HashiCorp Serf's order: the oldest "
-            + "event first, and its handlers as they are configured.",
+        Help = "Run up to this many scripts at once, also those for different user events. The upper limit is 64. "
+            + "Without it, scripts for user events run [one at a time](event-handlers.md#order-and-limits), and so do "
+            + "those for member events. With 1, all scripts wait for each other, as in HashiCorp Serf.",
         IsReloaded = true,
     };
 
@@ -619,7 +618,8 @@ internal static class Settings
     {
         Default = TimeSpan.FromSeconds(30),
         Flag = "retry-interval=TIME",
-        Help = "Time between join retries. At least 1s.",
+        Help = "Time between join retries. At least 1s. Unless this or `retry_max_attempts` is set, the first retry "
+            + "comes after 1s, and the pause doubles up to the default.",
         IsReloaded = true,
     };
 

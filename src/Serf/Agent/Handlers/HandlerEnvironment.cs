@@ -42,6 +42,7 @@ internal sealed unsafe class HandlerEnvironment
         "SERF_QUERY_NAME"u8.ToArray(), "SERF_QUERY_LTIME"u8.ToArray(), "SERF_SENDER"u8.ToArray(),
         "SERF_SIGNER"u8.ToArray(), "SERF_RETRY_SIGNER"u8.ToArray(), "SERF_FILE"u8.ToArray(),
         "SERF_DEPLOY_NAME"u8.ToArray(), "SERF_DEPLOY_VERSION"u8.ToArray(), "SERF_ANSWER_IDS"u8.ToArray(),
+        "SERF_PAYLOAD_SIZE"u8.ToArray(),
         "NOTIFY_SOCKET"u8.ToArray(), "WATCHDOG_USEC"u8.ToArray(), "WATCHDOG_PID"u8.ToArray(),
 
         Encoding.ASCII.GetBytes(AgentOptions.EventStoreVariable),
@@ -202,14 +203,18 @@ internal sealed unsafe class HandlerEnvironment
             && AddNumber("SERF_USER_LTIME="u8, user.LamportTime)
             && (DeployStep.TextOf(user) is not { } step || AddText("SERF_DEPLOY_STEP="u8, step))
             && AddSender(user.Sender.Span)
+            && (!user.IsForHandlers || AddPayloadSize(invocation.LargePayload ?? user.Payload))
             && (!user.IsDeploy || AddDeploy(user))
             && (invocation.FilePath is not { } file || Add("SERF_FILE="u8, ByteText.ToBytes(file)))
             && (!invocation.HasAttempts || AddStored(user, invocation.Attempt)),
         QueryEvent query => Add("SERF_QUERY_NAME="u8, query.Name.Span)
             && AddNumber("SERF_QUERY_LTIME="u8, query.LamportTime)
-            && AddSender(query.SourceNode.Span),
+            && AddSender(query.SourceNode.Span)
+            && AddPayloadSize(query.Payload),
         _ => true,
     };
+
+    private bool AddPayloadSize(byte[]? payload) => AddNumber("SERF_PAYLOAD_SIZE="u8, (ulong)(payload?.Length ?? 0));
 
     private bool AddDeploy(UserEvent deploy) =>
         Add("SERF_DEPLOY_NAME="u8, deploy.Name.Span) && AddText("SERF_DEPLOY_VERSION="u8, deploy.Details!.Label);

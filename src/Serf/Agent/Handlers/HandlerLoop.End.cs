@@ -65,7 +65,7 @@ internal sealed partial class HandlerLoop
 
     /// <summary>
     /// Describes all configured handlers, in the order of the configuration. A handler has a further entry
-    /// for each further job that it runs, and a removed handler stays until its job has ended.
+    /// for each further job or query that it runs, and a removed handler stays until its job has ended.
     /// </summary>
     /// <param name="timeoutMilliseconds">That of a handler without its own; 0 for none.</param>
     public static List<HandlerState> Describe(HandlerScheduler scheduler, long timeoutMilliseconds)
@@ -73,7 +73,7 @@ internal sealed partial class HandlerLoop
         List<HandlerQueue> shown = [.. scheduler.Table.Queues];
         shown.RemoveAll(static queue =>
             (queue.Filters.Count == 0 || queue.SlotNumber > 0)
-                && queue is not { TakesJobs: true, Running: not null });
+                && queue is not ({ TakesJobs: true, Running: not null } or { IsQuerySlot: true, Running: not null }));
         return shown.ConvertAll(queue => new HandlerState(
             queue is { Filters.Count: 0, Running: UserEvent job } ? $"one:{job.Name}"
                 : queue.IsOnce ? $"{queue.DescribeFilters()},{HandlerRule.OnceWord}"
@@ -90,6 +90,7 @@ internal sealed partial class HandlerLoop
             BegunAt = queue.BegunAt,
             HasTimeout = queue.Running is { } run
                 && (queue.OptionsFor(run).Timeout?.TotalMilliseconds ?? timeoutMilliseconds) > 0,
+            Holder = scheduler.Order.FindHolder(queue)?.Command,
             WithFiles = queue.Claim?.Event.Id,
             Queues = queue is { IsSupplied: true, SlotNumber: 0 } ? queue.Source?.Names : null,
             Needs = queue.Stored is { } stored ? ([.. queue.Filters], stored.FirstNeeded) : null,

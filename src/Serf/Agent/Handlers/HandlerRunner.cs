@@ -34,15 +34,12 @@ internal sealed class HandlerRunner : IAgentHandlers, IDisposable
     private int _isStarted;
 
     /// <exception cref="SerfException">The system is out of file descriptors.</exception>
-    public HandlerRunner(
-        IJobObserver observer, int processCountMax = Limits.HandlerCountMax,
-        int queueDepthMax = Limits.HandlerQueueDepthMax)
+    public HandlerRunner(IJobObserver observer, int queueDepthMax = Limits.HandlerQueueDepthMax)
     {
         _observer = observer;
         Commands = new CommandProcesses(observer, _inbox);
         Loop = new HandlerLoop(observer, _inbox, Commands, queueDepthMax);
         Jobs = new JobProcesses(Loop, observer, _inbox);
-        Loop.Scheduler.ProcessCountMax = processCountMax;
     }
 
     /// <summary>The thread that owns the handlers, and its settings.</summary>
@@ -106,11 +103,11 @@ internal sealed class HandlerRunner : IAgentHandlers, IDisposable
 
     /// <summary>Changes the limits of later runs. Any thread.</summary>
     /// <param name="timeout">Longest run; zero for no limit.</param>
-    /// <param name="concurrency">Runs at the same time.</param>
-    public void SetLimits(TimeSpan timeout, int concurrency = Limits.HandlerCountMax) => _inbox.Post(() =>
+    /// <param name="concurrency">See <see cref="HandlerScheduler.Concurrency"/>.</param>
+    public void SetLimits(TimeSpan timeout, int? concurrency = null) => _inbox.Post(() =>
     {
         Loop.TimeoutMilliseconds = (long)Math.Ceiling(timeout.TotalMilliseconds);
-        Loop.Scheduler.ProcessCountMax = concurrency;
+        Loop.Scheduler.Concurrency = concurrency;
     });
 
     /// <summary>All configured handlers, as they were up to <see cref="HandlerLoop.ShownMilliseconds"/> ago.

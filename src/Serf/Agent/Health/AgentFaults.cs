@@ -7,6 +7,7 @@ using Serf.Host;
 using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Agent.Health;
@@ -20,6 +21,7 @@ internal sealed class AgentFaults(ProgramHost host, LiveSettings settings, Agent
     : ILoopTimer
 {
     private const long RunMillisecondsMax = 10 * 60_000;
+    private const int WaitingShownMax = 3;
 
     private readonly LossTrends _trends = new();
 
@@ -45,6 +47,15 @@ internal sealed class AgentFaults(ProgramHost host, LiveSettings settings, Agent
         }
     }
 
+    /// <summary>Names the handlers that wait for the one that hangs.</summary>
+    public static string ReasonOfHang(HandlerState hanging, List<HandlerState> handlers)
+    {
+        const string Reason = "a run has lasted for over 10 minutes";
+        List<string> waiting =
+            handlers.FindAll(other => other.Holder == hanging.Command).ConvertAll(static other => other.Events);
+        return waiting.Count == 0 ? Reason : $"{Reason}, and holds up {NameList.Of(waiting, WaitingShownMax)}";
+    }
+
     /// <returns>The most important first.</returns>
     private List<NodeFault> Find()
     {
@@ -62,12 +73,13 @@ internal sealed class AgentFaults(ProgramHost host, LiveSettings settings, Agent
         }
 
         _trends.AddTo(faults, now);
-        foreach (HandlerState handler in host.Handlers.List())
+        List<HandlerState> handlers = [.. host.Handlers.List()];
+        foreach (HandlerState handler in handlers)
         {
             if (handler is { IsRunning: true, HasTimeout: false }
                 && Environment.TickCount64 - handler.BegunAt > RunMillisecondsMax)
             {
-                faults.Add(new(Alarm.HandlerHangs, handler.Events, "a run has lasted for over 10 minutes"));
+                faults.Add(new(Alarm.HandlerHangs, handler.Events, ReasonOfHang(handler, handlers)));
             }
         }
 

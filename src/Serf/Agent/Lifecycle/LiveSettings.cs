@@ -6,6 +6,7 @@ using Serf.Cluster.Handlers;
 using Serf.Formats.Json;
 using Serf.Hosts;
 using Serf.Jobs.Agent;
+using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Crypto;
@@ -35,12 +36,12 @@ internal sealed class LiveSettings(AgentOptions started, ProgramHost host, Keyri
     {
         _options = options;
         host.Handlers.SetRetries(options.HandlerRetries);
-        host.Handlers.SetLimits(options.Get(Settings.HandlerTimeout), options.Get(Settings.HandlerConcurrency));
+        host.Handlers.SetLimits(options.Get(Settings.HandlerTimeout), options.Config.HandlerConcurrency);
         host.Rules.Apply(new HandlerSettings(options.EventHandlers)
         {
             Signers = options.Signers,
             Timeout = options.Get(Settings.HandlerTimeout),
-            Concurrency = options.Get(Settings.HandlerConcurrency),
+            Concurrency = options.Config.HandlerConcurrency ?? Limits.HandlerCountMax,
             RetryCount = options.HandlerRetries.Count,
             LeaveTimeout = options.Config.Has(Settings.LeaveTimeout) ? options.Get(Settings.LeaveTimeout) : default,
             SharedQueues = SharedQueues.NamesIn(options.Config),

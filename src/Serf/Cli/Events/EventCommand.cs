@@ -42,7 +42,9 @@ internal sealed class EventCommand(FlagSet flags, Func<FlagSet, EventExtension[]
             && !new WaitingInput(context.InputDescriptor).HasEnded(TimeSpan.Zero)
             && !SecretText.TakesStdin(context, Words, sendsAll: false))
         {
-            Hint.Write(context, "stdin was not read; to send an event for each of its lines, add -stdin");
+            Hint.Write(context, "stdin was not read; to send a file as one payload, run: "
+                + $"serf event {ShellWord.Of(_options.Name)} \"$(cat FILE)\". "
+                + "To send an event for each of its lines, add -stdin");
         }
 
         return status;
@@ -161,6 +163,12 @@ internal sealed class EventCommand(FlagSet flags, Func<FlagSet, EventExtension[]
             Expected = members.FindAll(ClusterSelection.IsAlive).ConvertAll(static one => $"{one.Name}"),
         };
         int exitCode = printer.Run(client, follow, isRetry ? null : _options.Name);
+        if (printer.HasUnfinished && context.Environment("SERF_EVENT") == "user")
+        {
+            Hint.Write(context, "scripts for later user events wait for the handler that runs this command. Leave out "
+                + "-wait, wait in the background, or set handler_concurrency");
+        }
+
         EventResults results = new(follow.Id, isRetry, printer.Verdict, exitCode);
         Array.ForEach(_extensions, extension => extension.OnResults(context, client, results));
         return exitCode;

@@ -14,7 +14,7 @@ internal static class EventHelp
           Sends a user event to every member of the cluster and returns immediately.
           Each member runs its handlers for NAME, with the payload on stdin. With -wait,
           the command waits for the handlers and exits with 0 only if all of them
-          succeed.
+          succeed. A payload can have about 9 kB; send larger data with -file.
 
         Options:
 

@@ -82,6 +82,9 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
 
     public OutcomeVerdict Verdict => _outcome.Verdict;
 
+    /// <summary>The handlers of some node have not ended.</summary>
+    public bool HasUnfinished => _outcome.Count(NodeOutcome.Unfinished) > 0;
+
     /// <summary>Null, or why the results do not tell how the event has run.</summary>
     public string? Misfit { get; private set; }
 

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Events;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Marks;
@@ -58,12 +59,14 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         bool withMembers = false;
         bool withFiles = false;
         bool withRefused = false;
+        bool withAll = false;
         ByteString types = parameters.Take("type");
         int recentCount = 0;
         int perNameCount = 0;
         HttpError? error = parameters.Take("members", ref withMembers)
             ?? parameters.Take("files", ref withFiles)
             ?? parameters.Take("refused", ref withRefused)
+            ?? parameters.Take("all", ref withAll)
             ?? parameters.Take("recent", Limits.HistoryCountMax, ref recentCount)
             ?? parameters.Take("per_name", EventsPerNameMax, ref perNameCount)
             ?? parameters.Rest();
@@ -77,6 +80,11 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             error ??= new HttpError(400, "Last-Event-ID is not a valid event ID");
         }
 
+        if (filters.Find(static filter => filter.Mistake is not null) is { Mistake: { } mistake })
+        {
+            error ??= new HttpError(400, mistake);
+        }
+
         error ??= wrong is not null ? new HttpError(400, $"no such type of event: {wrong}")
             : feeds.HasRoom ? null
             : new HttpError(503, "too many clients follow events");
@@ -84,7 +92,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         {
             EventFeed feed = new(request.Session, feeds, filters, results)
             {
-                WantsFiles = withFiles, WantsRefused = withRefused,
+                WantsFiles = withFiles, WantsRefused = withRefused, WantsAll = withAll,
             };
             if (request.Session.Begin(EventStreamType, feed, AccessHeader(request)))
             {
@@ -288,17 +296,25 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         });
     }
 
-    // No limit of events can be raised so far, so its sender has meant a job.
+    // The error for a configured limit is HashiCorp Serf's, which names no way out.
     private EventRejection WithAdvice(EventRejection rejection, EventRequest order)
     {
-        if (order.Payload?.Length > Limits.UserEventSizeMax && RpcErrors.NamesEventSizeLimit(rejection.Text)
-            && EventTarget.NameIn(order.Name) is { } name && !agent.Jobs.IsQueue(name))
+        bool isConfigured = RpcErrors.NamesEventSizeLimit(rejection.Text);
+        if (!isConfigured && !rejection.Text.EndsWith(EventSizeLimit.FileAdvice, StringComparison.Ordinal))
         {
-            string advice = $". Only a job may be so large, and {GoText.Quote(name.ToString())} is no queue";
-            return rejection with { Text = rejection.Text + advice };
+            return rejection;
         }
 
-        return rejection;
+        string text = isConfigured ? $"{rejection.Text}. {EventSizeLimit.FileAdvice}" : rejection.Text;
+
+        // No limit of events can be raised so far, so its sender may have meant a job.
+        if (order.Payload?.Length > Limits.UserEventSizeMax && EventTarget.NameIn(order.Name) is { } name
+            && !agent.Jobs.IsQueue(name))
+        {
+            text += $". Only a job may be so large, and {GoText.Quote(name.ToString())} is no queue";
+        }
+
+        return rejection with { Text = text };
     }
 
     // A variable that is not set must not turn the protection off.

@@ -51,6 +51,9 @@ internal sealed class EventFeed(
     /// <summary>The client knows that it must not act on an event that no handler may run for.</summary>
     public bool WantsRefused { get; init; }
 
+    /// <summary>The client knows that it also gets the events that are addressed to other nodes.</summary>
+    public bool WantsAll { get; init; }
+
     // A client that reconnects with it receives all later events.
     private EventId? SeenId => _isCurrent ? feeds.LastId : null;
 
@@ -349,7 +352,13 @@ internal sealed class EventFeed(
         }
 
         // The record of a command only informs.
-        return WantsRefused || userEvent.Command is not null || feeds.AdmissionOf(userEvent)?.Rejection is null;
+        if (userEvent.Command is not null)
+        {
+            return true;
+        }
+
+        return (WantsAll || feeds.IsForThisNode(userEvent))
+            && (WantsRefused || feeds.AdmissionOf(userEvent)?.Rejection is null);
     }
 
     private bool WantsKind(string beginning) =>

@@ -10,6 +10,7 @@ using Serf.Formats.Json;
 using Serf.Hosts.History;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
 
 namespace Serf.Http.Endpoints;
 
@@ -159,6 +160,13 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
 
     /// <summary>Finds the signers of events; null for none.</summary>
     public SignatureGate? Gate { get; set; }
+
+    /// <summary>Returns this node's tags.</summary>
+    public Func<Tags> OwnTags { get; set; } = static () => Tags.Empty;
+
+    /// <summary>Like a handler that is behind, a client gets a stored event if the present tags match.</summary>
+    public bool IsForThisNode(UserEvent userEvent) =>
+        userEvent.IsForThisNode || userEvent.Target?.Selects(node, OwnTags()) == true;
 
     /// <returns>Null if the event needs no signature.</returns>
     public Admission? AdmissionOf(UserEvent userEvent) =>

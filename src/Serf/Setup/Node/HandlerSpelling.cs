@@ -55,9 +55,9 @@ internal static class HandlerSpelling
                 return $"would wait for the name {GoText.Quote(name)}. Write NAME=COMMAND without spaces around NAME";
             }
 
-            if (name.EndsWith('*'))
+            if (EventFilter.ParseList(ByteText.ToBytes(word))[0].Mistake is { } mistake)
             {
-                return $"would wait for the name {GoText.Quote(name)}, which is no pattern. List each name";
+                return "is refused, because " + mistake;
             }
         }
 

@@ -196,9 +196,10 @@ public sealed class CrossClusterTests : CrossTest
     {
         Require.Peer();
         Corner[] corners = Corners();
+        string smallEvents = SmallEvents();
         StartEverywhere(corners, "alpha", _ =>
         [
-            "-profile=local", "-tag", "role=web", "-tag", "dc=east",
+            "-profile=local", "-tag", "role=web", smallEvents, "-tag", "dc=east",
             "-event-handler=query:load=printf 'one\\ntwo\\n'",
             "-event-handler=user:deploy=true",
         ]);

@@ -78,7 +78,7 @@ public sealed class CrossHandlerTests : CrossTest
         ]);
         StartEverywhere(corners, Odd, _ => ["-profile=local"]);
         RunMatrix(corners, _script, new DifferenceTable(new AllowedDifference(
-            ".*", Side.Agent, @"(?m)^SERF_(RPC_ADDR|SENDER|EVENT_ID|EVENT_ATTEMPT|EVENT_TIME)=.*\n", string.Empty,
+            ".*", Side.Agent, @"(?m)^SERF_(RPC_ADDR|SENDER|EVENT_ID|EVENT_ATTEMPT|EVENT_TIME|PAYLOAD_SIZE)=.*\n", string.Empty,
             "handlers get the address of their agent, the name of the sender, and what the store knows of the event")));
     }
 

@@ -66,9 +66,10 @@ public sealed class CrossLogTests : CrossTest
     {
         Require.Peer();
         Corner[] corners = [Corners()[0], Corners()[3]];
+        string smallEvents = SmallEvents();
         StartEverywhere(corners, "alpha", _ =>
         [
-            "-profile=local", "-log-level=trace", "-tag", "role=web",
+            "-profile=local", "-log-level=trace", "-tag", "role=web", smallEvents,
             "-event-handler=query:load=cat > /dev/null; echo hi",
             "-event-handler=query:load=cat > /dev/null; echo too",
             "-event-handler=user:bad=cat > /dev/null; echo out; exit 3",

@@ -34,7 +34,7 @@ public sealed class AgentOptionsTests : IDisposable
         Assert.Equal(("INFO", "127.0.0.1:7373", ""), (options.Get(Settings.LogLevel), options.Get(Settings.RpcAddress), options.Get(Settings.RpcAuth)));
         Assert.Equal(("lan", 5), (options.Get(Settings.Profile), options.Get(Settings.Protocol)));
         Assert.Equal(
-            (1024, 1024, 512),
+            (1024, 1024, 0),
             (options.Get(Settings.QueryResponseSizeMax), options.Get(Settings.QuerySizeMax), options.Get(Settings.UserEventSizeMax)));
         Assert.Empty(options.StartJoin);
         Assert.Empty(options.EventHandlers);
@@ -47,7 +47,7 @@ public sealed class AgentOptionsTests : IDisposable
         Assert.Equal(TimeSpan.FromHours(24), options.Get(Settings.ReconnectTimeout));
         Assert.Equal(TimeSpan.FromHours(24), options.Get(Settings.TombstoneTimeout));
         Assert.Equal(TimeSpan.FromSeconds(5), options.Get(Settings.BroadcastTimeout));
-        Assert.Equal((TimeSpan.Zero, 64), HandlerLimitsOf(options));
+        Assert.Equal((TimeSpan.Zero, 0), HandlerLimitsOf(options));
         Assert.Empty(options.RetryJoin);
         Assert.Equal((TimeSpan.FromSeconds(30), 0), (options.Get(Settings.RetryInterval), options.Get(Settings.RetryCountMax)));
         Assert.False(options.ToSerfOptions().HasSeeds);

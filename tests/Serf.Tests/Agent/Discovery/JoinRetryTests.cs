@@ -183,6 +183,25 @@ public sealed class JoinRetryTests
         Assert.False(waits.IsActive || joins.IsActive);
     }
 
+    [Theory]
+    [InlineData("-retry-max=0", new[] { 1, 2, 4, 8, 16, 30, 30 })]
+    [InlineData("-retry-max=9", new[] { 30, 30 })]
+    [InlineData("-retry-interval=30s", new[] { 30, 30 })]
+    public void Without_settings_the_pause_doubles_from_a_second(string flag, int[] pauses)
+    {
+        AgentOptions options = AgentSetup.Check(
+            Arguments.Of(["-bind=127.0.0.1", "-retry-join=a,b", flag]), new AgentMachine(() => "a", _ => true));
+        JoinRetry retry = new(_host, options.ToRetryJoinOptions(), isOptional: false);
+
+        foreach (int seconds in pauses)
+        {
+            Instant now = retry.NextDeadline;
+            retry.Advance(now);
+            retry.Ended("no route", 0, now);
+            Assert.Equal(TimeSpan.FromSeconds(seconds), retry.NextDeadline - now);
+        }
+    }
+
     private JoinRetry New(int limit, bool isOptional = false) => new(
         _host,
         AgentSetup.Check(

@@ -41,7 +41,10 @@ public sealed class HandlerEnvironmentTests
 
         Assert.True(environment.TryBuild(HandlerFixture.Invocation(new UserEvent(1, name, null, coalesce: false))));
         Assert.Equal(
-            ["SERF_EVENT=user", "SERF_SELF_NAME=n1", "SERF_SELF_ROLE=", "SERF_USER_EVENT=q", "SERF_USER_LTIME=1", "TRACEPARENT=" + Trace],
+            [
+                "SERF_EVENT=user", "SERF_SELF_NAME=n1", "SERF_SELF_ROLE=", "SERF_USER_EVENT=q", "SERF_USER_LTIME=1",
+                "SERF_PAYLOAD_SIZE=0", "TRACEPARENT=" + Trace,
+            ],
             Entries(environment));
 
         Assert.True(environment.TryBuild(HandlerFixture.User("q")));
@@ -52,13 +55,14 @@ public sealed class HandlerEnvironmentTests
     public void Variables_of_other_kinds_of_events_do_not_show_through()
     {
         HandlerEnvironment environment = Inherit(
-            "SERF_USER_EVENT=a", "SERF_USER_LTIME=b", "SERF_QUERY_NAME=c", "SERF_QUERY_LTIME=d", "SERF_EVENT_ID=e");
+            "SERF_USER_EVENT=a", "SERF_USER_LTIME=b", "SERF_QUERY_NAME=c", "SERF_QUERY_LTIME=d", "SERF_EVENT_ID=e",
+            "SERF_PAYLOAD_SIZE=f");
 
         Assert.True(environment.TryBuild(HandlerFixture.User("deploy")));
         Assert.Equal(
             [
                 "SERF_EVENT=user", "SERF_SELF_NAME=n1", "SERF_SELF_ROLE=", "SERF_USER_EVENT=deploy",
-                "SERF_USER_LTIME=1",
+                "SERF_USER_LTIME=1", "SERF_PAYLOAD_SIZE=0",
             ],
             Entries(environment));
 
@@ -66,7 +70,7 @@ public sealed class HandlerEnvironmentTests
         Assert.Equal(
             [
                 "SERF_EVENT=query", "SERF_SELF_NAME=n1", "SERF_SELF_ROLE=", "SERF_QUERY_NAME=load",
-                "SERF_QUERY_LTIME=7", "SERF_SENDER=peer",
+                "SERF_QUERY_LTIME=7", "SERF_SENDER=peer", "SERF_PAYLOAD_SIZE=0",
             ],
             Entries(environment));
 

@@ -21,14 +21,15 @@ internal sealed class HandlerFixture : IDisposable
     private const long NeverSlow = 3_600_000;
 
     public HandlerFixture(
-        int processCountMax = 64, int queueDepthMax = 65536, bool watchesByDescriptor = true,
+        int? concurrency = null, int queueDepthMax = 65536, bool watchesByDescriptor = true,
         long slowMilliseconds = NeverSlow, long graceMilliseconds = NeverSlow)
     {
         Folder = Directory.CreateTempSubdirectory("serf-handlers-").FullName;
-        Runner = new(Observer, processCountMax, queueDepthMax)
+        Runner = new(Observer, queueDepthMax)
         {
             Loop =
             {
+                Scheduler = { Concurrency = concurrency },
                 WatchesByDescriptor = watchesByDescriptor,
                 SlowMilliseconds = slowMilliseconds,
                 GraceMilliseconds = graceMilliseconds,

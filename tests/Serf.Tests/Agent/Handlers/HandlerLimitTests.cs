@@ -269,7 +269,7 @@ public sealed class HandlerLimitTests
         bed.Runner.BeginDrain(toTheEnd: false);
         bed.Observer.WaitForLine("Info drained");
 
-        bed.Runner.SetLimits(TimeSpan.FromSeconds(2));
+        bed.Runner.SetLimits(TimeSpan.FromSeconds(2), concurrency: 64);
         string command = "trap 'cat @/hold; exit' TERM; sleep 1000 & wait".Replace("@", bed.Folder);
         bed.Configure("user:e=" + command);
         bed.Runner.Invoke(HandlerFixture.User("e"));

@@ -64,7 +64,7 @@ public sealed class HandlerOrderTests
     [Fact]
     public void Different_handlers_overlap()
     {
-        using HandlerFixture bed = new();
+        using HandlerFixture bed = new(concurrency: 64);
         bed.MakeFifo("there");
         bed.MakeFifo("back");
         bed.Configure("echo ping > @/there; cat @/back", "cat @/there; echo pong > @/back");
@@ -79,7 +79,7 @@ public sealed class HandlerOrderTests
     [Fact]
     public void No_more_handlers_run_than_allowed()
     {
-        using HandlerFixture bed = new(processCountMax: 2);
+        using HandlerFixture bed = new(concurrency: 2);
         bed.Configure(
             [.. Enumerable.Range(0, 6).Select(
                 index => $"*=mkdir @/run.{index}; sleep 0.1; ls @ | grep -c ^run; rmdir @/run.{index}")]);
@@ -153,7 +153,7 @@ public sealed class HandlerOrderTests
     [Fact]
     public void Handlers_are_replaced_while_one_is_running()
     {
-        using HandlerFixture bed = new();
+        using HandlerFixture bed = new(concurrency: 64);
         bed.MakeFifo("started");
         bed.MakeFifo("release");
         bed.Configure("*=echo > @/started; cat @/release; cat");

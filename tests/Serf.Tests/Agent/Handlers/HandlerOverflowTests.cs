@@ -15,6 +15,7 @@ namespace Serf.Tests.Agent.Handlers;
 public sealed class HandlerOverflowTests
 {
     private readonly HandlerQueue _queue = new("true", depthMax: 4);
+    private long _arrivalCount;
 
     public HandlerOverflowTests() => _queue.AddFilter(new EventFilter("*", default), rank: 0);
 
@@ -129,13 +130,16 @@ public sealed class HandlerOverflowTests
     {
         for (int index = 0; index < 4; index++)
         {
-            Assert.Equal(0, _queue.Accept(HandlerFixture.User("e")).Lost);
+            Assert.Equal(0, Accept(HandlerFixture.User("e")).Lost);
         }
     }
 
-    private int Accept(SerfEventKind kind, params string[] names) => _queue.Accept(HandlerFixture.Invocation(
+    private int Accept(SerfEventKind kind, params string[] names) => Accept(HandlerFixture.Invocation(
         new MemberEvent(kind, [.. names.Select(name => new MemberInfo(
             ByteString.FromText(name), default, Tags.Empty, MemberStatus.Alive, default))]))).Lost;
+
+    private (int Runs, int Lost) Accept(HandlerInvocation invocation) =>
+        _queue.Accept(invocation with { Arrival = new(0, ++_arrivalCount) });
 
     private List<string> Take(int count) => [.. Enumerable.Range(0, count).Select(_ => _queue.Take().Event)
         .Select(serfEvent => serfEvent is MemberEvent changed

@@ -196,7 +196,7 @@ public sealed class HandlerRunnerTests
     [Fact]
     public void A_child_inherits_neither_sockets_nor_files_nor_pipes()
     {
-        using HandlerFixture bed = new();
+        using HandlerFixture bed = new(concurrency: 64);
         using Socket socket = new(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
         using FileStream file = File.Create(bed.PathOf("held"));
         bed.MakeFifo("held-open");
@@ -241,7 +241,7 @@ public sealed class HandlerRunnerTests
     [Trait("Category", "Long")]
     public void A_background_child_that_holds_the_output_delays_its_handler_only()
     {
-        using HandlerFixture bed = new(slowMilliseconds: 1000);
+        using HandlerFixture bed = new(concurrency: 64, slowMilliseconds: 1000);
         bed.Configure("*=(sleep 1.2; echo end) & echo begin", "*=echo quick");
 
         bed.Runner.Invoke(HandlerFixture.User("e"));

@@ -71,7 +71,7 @@ public sealed class HandlerSoakTests(ITestOutputHelper output)
             double perSecond = RunCount / Stopwatch.GetElapsedTime(started).TotalSeconds;
             double allocated = (bed.Observer.AllocatedBytes - allocatedBefore) / (double)RunCount;
             output.WriteLine($"{perSecond:F0} runs/s, {allocated:F0} bytes allocated per run");
-            Assert.Equal(RunCount, bed.Observer.Lines.Count);
+            Assert.Equal(RunCount, bed.Observer.Lines.Count(line => !line.Contains(" has waited over ")));
 
             // Most of it is the log line, and the test's own copy of it.
             Assert.InRange(allocated, 0, 1000);

@@ -51,6 +51,12 @@ public sealed class HandlerVectorTests
         byte[] expectedInput = Convert.FromHexString(vector.GetProperty("hex").GetString()!);
         HandlerInvocation invocation = new(
             EventOf(expected, expectedInput), ByteString.FromText(expected["SERF_SELF_NAME"]), HubTags);
+        if (invocation.Event is not MemberEvent)
+        {
+            // Ours.
+            byte[]? payload = (invocation.Event as UserEvent)?.Payload ?? (invocation.Event as QueryEvent)?.Payload;
+            expected["SERF_PAYLOAD_SIZE"] = $"{payload?.Length ?? 0}";
+        }
 
         using HandlerFixture bed = new();
         bed.RunOne("env -0 > @/environment; cat > @/input", invocation);

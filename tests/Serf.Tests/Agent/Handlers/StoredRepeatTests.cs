@@ -76,6 +76,7 @@ public sealed class StoredRepeatTests : StoredHandlerFixture
         Await(1);
         InterruptedPause = TimeSpan.FromHours(1);
         Restart(0, "user=" + hanging, "user=" + Record("other"));
+        Runner.SetLimits(default, concurrency: 64);
         Until(() => Runner.Ask()[0].LastStatus == Interrupted, "the end of the run is known");
         HandlerState state = Runner.Ask()[0];
         Assert.Equal((1, false), (state.Waiting, state.IsRunning));

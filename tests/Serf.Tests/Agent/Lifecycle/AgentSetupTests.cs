@@ -110,7 +110,7 @@ public sealed class AgentSetupTests : IDisposable
         AgentConfig shown = Check("-handler-timeout=0", "-handler-concurrency=0", "-profile=wan").Config;
 
         Assert.Equal(
-            (TimeSpan.Zero, Limits.HandlerCountMax, TimeSpan.FromSeconds(16)),
+            (TimeSpan.Zero, 0, TimeSpan.FromSeconds(16)),
             (shown.Get(Settings.HandlerTimeout), shown.Get(Settings.HandlerConcurrency), shown.Get(Settings.LeaveTimeout)));
     }
 

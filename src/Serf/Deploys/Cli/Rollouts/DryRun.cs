@@ -82,7 +82,7 @@ internal sealed class DryRun(CliContext context, RpcClient client, bool isJson, 
         {
             excess = $"this is too long for any agent: the limit is {Limits.UserEventSizeMax} bytes";
         }
-        else if (size > EventBatches.EventRoom && IsJob?.Invoke() != true)
+        else if (size > EventBatches.EventRoom && request.Target is { Marks.HasSmallLimit: true })
         {
             Hint.Write(context, "this is too long for an agent with the default user_event_size_limit");
         }

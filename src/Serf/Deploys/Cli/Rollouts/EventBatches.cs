@@ -30,7 +30,7 @@ internal sealed class EventBatches(
     CliContext context, RpcClient client, EventRequest request, FollowRunsRequest follow, SignFlag sign, bool isJson)
     : IBatchSender
 {
-    /// <summary>Bytes available for the name, payload and target at the default event size limit.</summary>
+    /// <summary>Bytes available for the name, payload and target within HashiCorp Serf's limit.</summary>
     public const int EventRoom = 470;
 
     // Agents that know the details of kept events do not count names toward the size of an event.
@@ -51,10 +51,12 @@ internal sealed class EventBatches(
             // Each batch repeats the tag filters, because a node that is down may come back with other tags.
             EventTarget filters = request.Target?.WithNodes([]) ?? new([], Tags.Empty);
             int payloadSize = request.Payload?.Length ?? 0;
+            int room = EventRoom - RolloutMark.Size - sign.Size - request.Name.Length - filters.Bytes.Length
+                - payloadSize + (filters.Details is { } details ? details.Size + KeptNameRoom : 0);
             return new(request.Name, filters, request.Payload, BatchSize: default)
             {
-                NameRoom = EventRoom - RolloutMark.Size - sign.Size - request.Name.Length - filters.Bytes.Length
-                    - payloadSize + (filters.Details is { } details ? details.Size + KeptNameRoom : 0),
+                // An event that leaves no room is sent only by an agent with a higher limit.
+                NameRoom = room >= 0 ? room : room + Limits.UserEventSizeMax - Limits.OriginalEventSizeMax,
                 HasBefore = Before.Length > 0,
                 BatchTimeout = TimeSpan.FromTicks(follow.Timeout / TimeSpan.NanosecondsPerTick),
             };

@@ -2,10 +2,10 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Simulation.Agents;
 
-namespace Serf.Simulation.Events;
+namespace Serf.Simulation.Order;
 
-/// <summary>No node delivers an awaited event while it holds back an earlier event of the same sender.</summary>
-internal sealed class AwaitedOrderChecker : AgentObserver
+/// <summary>No node delivers an event while it holds back an earlier event of the same sender.</summary>
+internal sealed class SenderOrderChecker : AgentObserver
 {
     private readonly Dictionary<SimAgent, List<UserEvent>> _held = [];
 
@@ -20,8 +20,12 @@ internal sealed class AwaitedOrderChecker : AgentObserver
             held.Remove(userEvent);
             UserEvent? overtaken = held.Find(other =>
                 other.LamportTime < userEvent.LamportTime && other.Sender == userEvent.Sender);
-            agent.Host.Require(userEvent is { IsAwaited: true, Delivery: DeliveryKind.Handlers } && overtaken is not null
-                ? $"the awaited event {userEvent.Id} overtakes {overtaken.Id} of the same sender"
+
+            // Jobs have no order, unless a client waits for them.
+            bool hasOrder = userEvent.Delivery == DeliveryKind.Handlers
+                && (userEvent.IsAwaited || !userEvent.Marks.IsForOneNode);
+            agent.Host.Require(hasOrder && overtaken is not null
+                ? $"the event {userEvent.Id} overtakes {overtaken.Id} of the same sender"
                 : null);
         }
         else if (!userEvent.IsSuperseded)
