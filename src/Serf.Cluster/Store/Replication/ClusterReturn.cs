@@ -139,9 +139,8 @@ internal sealed class ClusterReturn(
         }
         else if (!writer.HasPast && (JoinHash == 0 || IsRedirected))
         {
-            // Events from a time alone are meant for a cluster only if the node was looking for it then. HashiCorp
-            // Serf forgets them too, and prints nothing.
-            HideEarlierEvents(LogLevel.Debug);
+            // Events from a time alone are meant for a cluster only if the node was looking for it then.
+            HideEarlierEvents();
         }
         else if (writer.HasPast)
         {
@@ -202,8 +201,10 @@ internal sealed class ClusterReturn(
 
     private void RecordJoining(ulong hash) => writer.Run(opened => opened.SetJoining(hash));
 
-    private void HideEarlierEvents(LogLevel level)
+    private void HideEarlierEvents()
     {
+        // HashiCorp Serf forgets the events from a time alone too, and prints nothing.
+        LogLevel level = writer.HasPast ? LogLevel.Info : LogLevel.Debug;
         eventState.LastStay = null;
         eventState.HasPast = false;
         eventState.TimeMin = Math.Max(eventState.TimeMin, _startTime);
@@ -220,7 +221,7 @@ internal sealed class ClusterReturn(
 
     private void Leave(Instant now)
     {
-        HideEarlierEvents(LogLevel.Info);
+        HideEarlierEvents();
 
         // Work that goes along needs the records of what has been done already. So does a job's repeat.
         if (node.Observer.EarlierWork is null && !node.Options.TakesWorkAlong)
