@@ -254,6 +254,9 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
         return takesStored && Stored is { } stored && stored.IsReady(now) ? RunOf(stored.Next, line) : null;
     }
 
+    /// <inheritdoc cref="WaitingRuns.HasEarlierAboutMembersOf"/>
+    public bool HasEarlierAboutMembersOf(WaitingRun run) => _waiting.HasEarlierAboutMembersOf(run);
+
     /// <summary>For a handler that waits for no other. The source comes last, because it may have a backlog.</summary>
     public RunLine NextLine => FindOldest()?.Line ?? RunLine.Stored;
 

@@ -170,8 +170,13 @@ internal sealed class ScriptOrder(HandlerScheduler scheduler, IHandlerHost host,
             return oldest is not null && oldest.Arrival.IsBefore(run.Arrival);
         }
 
-        // The list must not wait for a script that is busy with a user event or a query.
-        return holder.Running is { } running ? running is MemberEvent : HasEarlier(holder, RunLine.Members, run);
+        if (holder.Running is null)
+        {
+            return HasEarlier(holder, RunLine.Members, run);
+        }
+
+        // The list waits for a script that is busy with a user event or a query only if it would otherwise be wrong.
+        return holder.Running is MemberEvent || holder.HasEarlierAboutMembersOf(run);
     }
 
     // A restart must not overtake a deploy, however long that takes, and even if its files are still on their way.

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using Serf.Cluster.Members;
 
 namespace Serf.Cluster.Handlers;
 
@@ -34,6 +35,25 @@ internal sealed class WaitingRuns
 
     public WaitingRun? FirstOf(RunLine line) => _lines[(int)line].TryPeek(out WaitingRun first) ? first : null;
 
+    /// <summary>Whether an earlier event waits here that names one of the members in the event of the run.</summary>
+    public bool HasEarlierAboutMembersOf(WaitingRun run)
+    {
+        foreach (WaitingRun waiting in _lines[(int)RunLine.Members])
+        {
+            if (!waiting.Arrival.IsBefore(run.Arrival))
+            {
+                return false;
+            }
+
+            if (ShareMember((MemberEvent)waiting.Invocation.Event, (MemberEvent)run.Invocation.Event))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     public void Add(WaitingRun run)
     {
         _lines[(int)run.Line].Enqueue(run);
@@ -60,5 +80,22 @@ internal sealed class WaitingRuns
 
         (Count, Weight) = (0, 0);
         return all;
+    }
+
+    // Scripts list members by name or by address.
+    private static bool ShareMember(MemberEvent first, MemberEvent second)
+    {
+        foreach (MemberInfo one in first.Members)
+        {
+            foreach (MemberInfo other in second.Members)
+            {
+                if (one.Name == other.Name || one.Address == other.Address)
+                {
+                    return true;
+                }
+            }
+        }
+
+        return false;
     }
 }

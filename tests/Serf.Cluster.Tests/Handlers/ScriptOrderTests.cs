@@ -2,8 +2,10 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Cluster.Tests.Handlers;
@@ -75,6 +77,18 @@ public sealed class ScriptOrderTests
         Assert.Equal(["slow 0", "all 0", "all 100", "all 20000"], agent.Starts);
     }
 
+    [Theory]
+    [InlineData("web1", "slow 0, slow 20000, remove 40000")]
+    [InlineData("web2", "slow 0, remove 0, slow 20000")]
+    public void A_failure_passes_the_join_of_a_busy_script_only_for_another_member(string failed, string expected)
+    {
+        Agent agent = new(null, "user:deploy,member-join=slow", "member-failed=remove");
+
+        agent.Handle(User("deploy"), About("web1", SerfEventKind.MemberJoin), About(failed, SerfEventKind.MemberFailed));
+
+        Assert.Equal(expected.Split(", "), agent.Starts);
+    }
+
     [Fact]
     public void Scripts_for_one_member_event_run_in_the_order_of_the_configuration()
     {
@@ -117,6 +131,12 @@ public sealed class ScriptOrderTests
     }
 
     private static UserEvent User(string name) => new(1, ByteString.FromText(name), null, coalesce: false);
+
+    private static MemberEvent About(string name, SerfEventKind kind)
+    {
+        NodeAddress address = NodeAddress.FromIPv4(0x0A000000u + name[^1], 7946);
+        return new(kind, [new MemberInfo(ByteString.FromText(name), address, Tags.Empty, MemberStatus.Alive, default)]);
+    }
 
     private static QueryEvent Query(int timeoutSeconds) => new(
         1, 1, ByteString.FromText("load"), null, default, default, 0, default(Instant) + TimeSpan.FromSeconds(timeoutSeconds));

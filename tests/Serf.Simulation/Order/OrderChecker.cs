@@ -125,10 +125,10 @@ internal sealed class OrderChecker(Machine machine)
                 : [];
         }
 
-        // Nothing waits for a script that is busy with another kind of event.
+        // Only a later event about the same member waits for a script that is busy with another kind of event.
         IEnumerable<Run> running = _due.Where(static other => other.StartedAt is not null);
         IEnumerable<Run> earlier = _due.TakeWhile(other => other != run)
-            .Where(other => !running.Any(busy => busy.Command == other.Command));
+            .Where(other => !running.Any(busy => busy.Command == other.Command) || run.FollowsUp(other));
         return run.Event is MemberEvent
             ? running.Concat(earlier).Where(other => other.Event is MemberEvent && other.Command != run.Command)
             : [];
@@ -157,6 +157,10 @@ internal sealed class OrderChecker(Machine machine)
         // An event that is read from the store is another object.
         public bool IsFor(SerfEvent other) =>
             ReferenceEquals(serfEvent, other) || (serfEvent is UserEvent own && other is UserEvent user && own.Id == user.Id);
+
+        public bool FollowsUp(Run earlier) =>
+            serfEvent is MemberEvent own && earlier.Event is MemberEvent other && own != other
+            && own.Members.Any(one => other.Members.Any(two => one.Name == two.Name || one.Address == two.Address));
 
         public override string ToString() => $"{command} for {serfEvent} {(serfEvent as UserEvent)?.Id}";
     }
