@@ -43,7 +43,8 @@ internal sealed class EventSizeLimit(NodeContext node, IMemberView members)
         int limit = node.Options.UserEventSizeMax ?? Limits.OriginalEventSizeMax;
         string error = $"{subject} exceeds configured limit of {limit} bytes {when} encoding";
         return node.Options.UserEventSizeMax is null && !hasSmallLimit
-            ? $"{error}. That is the default while HashiCorp Serf is a member, as on {FindOriginal()!.Name}"
+            ? $"{error}. That is the default while HashiCorp Serf is a member, as on {FindOriginal()!.Name}. To raise "
+                + $"it, set user_event_size_limit (up to {Limits.UserEventSizeMax}) on the agent that sends the event"
             : error;
     }
 

@@ -31,10 +31,13 @@ public sealed class PayloadTests : BlackboxTest
         Agent peer = StartPeer("peer");
         Agent agent = Start("n1", $"-join={peer.Gossip}");
 
+        string refusal = agent.Cli("event", "settings", _large).Output;
+
         Assert.Contains(
             "512 bytes before encoding. That is the default while HashiCorp Serf is a member, as on peer",
-            agent.Cli("event", "settings", _large).Output,
+            refusal,
             StringComparison.Ordinal);
+        Assert.DoesNotContain("-file", refusal, StringComparison.Ordinal);
         peer.Run("leave");
         agent.Process.WaitForOutput("EventMemberLeave: peer");
         agent.Run("event", "settings", _large);

@@ -78,9 +78,10 @@ internal static class RpcErrors
     public static string OfNotReady(string reason) =>
         reason == RpcNames.Leaving ? StoredDelivery.Stopping : RpcNames.NotJoined + reason;
 
-    /// <summary>Whether the error is that of an event above <c>user_event_size_limit</c>.</summary>
+    /// <summary>Whether the error is that of an event above a configured limit, which names no way out.</summary>
     public static bool NamesEventSizeLimit(string error) =>
-        error.Contains("user event exceeds configured limit of ", StringComparison.Ordinal);
+        error.Contains("user event exceeds configured limit of ", StringComparison.Ordinal)
+        && error.EndsWith(" encoding", StringComparison.Ordinal);
 
     public static RpcErrorKind KindOf(string error)
     {
