@@ -210,47 +210,39 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
             return true;
         }
 
-        ByteString name = outgoing.Target?.AddTo(outgoing.Name) ?? outgoing.Name;
-        if (Runner.Node.Jobs.NeedsOtherStore(name))
-        {
-            return TryPublishJob(call, outgoing, name, now);
-        }
+        return TrySend(call, outgoing, outgoing.Target?.AddTo(outgoing.Name) ?? outgoing.Name, now);
+    }
 
-        // Without an event store, the result comes at once.
-        EventRejection? rejection = null;
-        Runner.Node.SendUserEvent(
-            name.Span, outgoing.Payload, outgoing.Coalesce, lifetime: 0, (_, result) => rejection = result, now);
-        if (rejection is { Kind: EventRejectionKind.Overload })
+    // Most results come at once. A job's waits for a member's disk, and a large signed event's for the clocks.
+    private bool TrySend(Call call, OutgoingEvent outgoing, ByteString wireName, Instant now)
+    {
+        bool isJob = Runner.Node.Jobs.NeedsOtherStore(wireName);
+        bool hasReturned = false;
+        bool isFull = false;
+        if (isJob)
         {
-            return false;
-        }
-
-        if (rejection is null)
-        {
-            Runner.WarnOfOnlyCopy(outgoing.Name, now);
-            OnPublished(outgoing, failure => call.End(failure));
+            EventOrder order = new(wireName, outgoing.Payload, outgoing.Coalesce);
+            Runner.Node.Send(order, (_, rejection) => OnCompleted(rejection), now);
         }
         else
         {
-            call.End(ClusterErrors.Invalid(outgoing, rejection.Text));
+            Runner.Node.SendUserEvent(
+                wireName.Span, outgoing.Payload, outgoing.Coalesce, lifetime: 0,
+                (_, rejection) => OnCompleted(rejection), now);
         }
 
-        return true;
-    }
-
-    // The name is a queue, so the result comes when a member has stored the event.
-    private bool TryPublishJob(Call call, OutgoingEvent outgoing, ByteString wireName, Instant now)
-    {
-        bool hasReturned = false;
-        bool isFull = false;
-        Runner.Node.Send(new EventOrder(wireName, outgoing.Payload, outgoing.Coalesce), OnCompleted, now);
         hasReturned = true;
         return !isFull;
 
-        void OnCompleted(EventReceipt receipt, EventRejection? rejection)
+        void OnCompleted(EventRejection? rejection)
         {
             if (rejection is null)
             {
+                if (!isJob)
+                {
+                    Runner.WarnOfOnlyCopy(outgoing.Name, now);
+                }
+
                 OnPublished(outgoing, failure => call.End(failure));
             }
             else if (rejection.Kind == EventRejectionKind.Overload && !hasReturned)
@@ -263,7 +255,9 @@ internal abstract class NodeBackend(CallSigner signer) : IClusterBackend
             }
             else
             {
-                call.End(new ClusterException(ClusterError.Rejected, "The job is not confirmed: " + rejection.Text));
+                string subject = isJob ? "job" : "event";
+                call.End(
+                    new ClusterException(ClusterError.Rejected, $"The {subject} is not confirmed: {rejection.Text}"));
             }
         }
     }
