@@ -89,6 +89,9 @@ internal sealed class SimWorld
     /// <summary>The disks of agents that start from now on stall now and then.</summary>
     public bool DisksStall { get; set; } = true;
 
+    /// <summary>The same for the threads of their nodes and handlers.</summary>
+    public bool ThreadsStall { get; set; } = true;
+
     /// <summary>The log goes to the terminal.</summary>
     public bool IsReplay => Log == Print;
 

@@ -67,6 +67,9 @@ public sealed class RolloutCheckerTests
     {
         RolloutOptions typed = _typed with { BatchSize = new(3), Health = _check with { Check = "", Return = NodeReturn.Reboot } };
 
+        // A command that its reboot ends would make the rollout fail before the checker has seen anything.
+        _clients.Programs.RestartsEarly = false;
+
         AssertFound("has not been in service", new(typed), typed with { Health = null });
     }
 

@@ -24,7 +24,7 @@ internal sealed class Lane(SimWorld world, SimHost host, TimeSpan delayMax, Time
 
     /// <summary>To the thread of the node or of the handlers.</summary>
     public static Lane ToThread(SimWorld world, SimHost host) =>
-        new(world, host, TimeSpan.FromMilliseconds(0.5), TimeSpan.FromMilliseconds(100));
+        new(world, host, TimeSpan.FromMilliseconds(0.5), TimeSpan.FromMilliseconds(world.ThreadsStall ? 100 : 0.5));
 
     public void Post(Action work)
     {

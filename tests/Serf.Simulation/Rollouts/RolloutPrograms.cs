@@ -20,6 +20,9 @@ internal sealed class RolloutPrograms(SimCluster cluster, RolloutChecker checker
         || _restartingHandlers.Exists(static run => run.Machine.Agent?.Handlers.IsPending(run.Event) == true)
         || cluster.Agents.Any(HasRestartingBatch);
 
+    /// <summary>The restart that a command causes may come before the command's end.</summary>
+    public bool RestartsEarly { get; set; } = true;
+
     private SimRandom Random => cluster.Random;
 
     public override void OnRunStarted(SimRun run)
@@ -61,7 +64,7 @@ internal sealed class RolloutPrograms(SimCluster cluster, RolloutChecker checker
             _restartingHandlers.Add(run);
         }
 
-        if (run.IsCommand && Random.Below(3) == 0)
+        if (RestartsEarly && run.IsCommand && Random.Below(3) == 0)
         {
             run.Failure ??= Random.Below(2) == 0 ? "signal: terminated" : null;
             RestartSoon(run, reboots);
