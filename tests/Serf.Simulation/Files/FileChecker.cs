@@ -22,11 +22,19 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
         nameof(FilesWithoutSource), "docs/troubleshooting.md",
         "The nodes with the files are down, have dropped them, or cannot be reached", FetchedSets, 0.2);
 
+    /// <summary>The disk of a default store was full from the event's arrival until the end of the agent.</summary>
+    public static readonly Excuse UnrunWithoutDisk = new(
+        nameof(UnrunWithoutDisk), "docs/protocol/event-store.md",
+        "It counts the positions in memory that a handler had not finished as `missed_events`", FetchedSets, 0.02);
+
     // Members know each other again this long after a start or a partition.
     private static readonly TimeSpan _settling = TimeSpan.FromSeconds(20);
 
     // The events that each handler has received and not finished, and since when.
     private readonly SortedDictionary<(int Slot, int Send, string Handler), Instant> _owed = [];
+
+    // Those of them that have come while the store kept its changes in memory.
+    private readonly HashSet<(int Slot, int Send, string Handler)> _unsaved = [];
 
     // A handler that is behind reads the store, and may finish an event that its node still holds back.
     private readonly HashSet<(SimAgent Agent, EventId Id, string Handler)> _finished = [];
@@ -47,9 +55,24 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
         _owed.Keys.Where(run => run.Slot == machine.Slot).Select(run => Sends[run.Send]).FirstOrDefault();
 
     // Events that the store may have lost are owed when they come again.
-    public override void OnAgentEnding(SimAgent agent, bool isPowerLost) => _owed
-        .Where(run => isPowerLost && run.Key.Slot == agent.Machine.Slot && agent.MayNotHaveSynced(run.Value))
-        .ToList().ForEach(run => _owed.Remove(run.Key));
+    public override void OnAgentEnding(SimAgent agent, bool isPowerLost)
+    {
+        List<(int Slot, int Send, string Handler)> owed = [.. _owed.Keys.Where(run => run.Slot == agent.Machine.Slot)];
+        foreach ((int, int, string) run in owed)
+        {
+            if (isPowerLost && agent.MayNotHaveSynced(_owed[run]))
+            {
+                _owed.Remove(run);
+            }
+            else if (_unsaved.Contains(run) && agent.Store?.Events.DiskError is not null)
+            {
+                _owed.Remove(run);
+                cluster.World.Report.Excuses.UseFor(UnrunWithoutDisk, agent);
+            }
+        }
+
+        _unsaved.RemoveWhere(run => run.Slot == agent.Machine.Slot);
+    }
 
     public override void OnEvent(SimAgent agent, UserEvent userEvent, bool isMerging)
     {
@@ -59,7 +82,11 @@ internal sealed class FileChecker(SimCluster cluster) : AgentObserver
             List<string> handlers = machine.HandlersOf(send.Name);
             foreach (string handler in handlers.Where(one => !_finished.Contains((agent, userEvent.Id, one))))
             {
-                _owed.TryAdd((machine.Slot, send.Number, handler), agent.Now);
+                (int, int, string) run = (machine.Slot, send.Number, handler);
+                if (_owed.TryAdd(run, agent.Now) && agent.Store?.Events.DiskError is not null)
+                {
+                    _unsaved.Add(run);
+                }
             }
         }
     }
