@@ -152,6 +152,9 @@ internal sealed class SerfAgent
     /// <summary>Whether an event store keeps user events, including those that wait for a handler.</summary>
     public bool HasStore => _store is not null;
 
+    /// <summary>The disk of a default store fails, so the next agent will not find the last events.</summary>
+    public bool HasUnsavedEvents => _store?.Events.DiskError is not null;
+
     public HandlerRunner Handlers => _host.Handlers;
 
     /// <summary>For the callbacks of <see cref="Reload"/>, which run on the node thread.</summary>
@@ -303,7 +306,13 @@ internal sealed class SerfAgent
         _host.Leave.FinishWork(limit, end, _ => _notices.Post(new AgentNotice(AgentNoticeKind.JobsFinished)), now));
 
     /// <inheritdoc cref="HandlerRunner.LeaveStored" path="/summary"/>
-    public void LeaveStored() => Handlers.LeaveStored(() => _store?.Run(_store.Events.EndProgress));
+    public void LeaveStored()
+    {
+        if (!HasUnsavedEvents)
+        {
+            Handlers.LeaveStored(() => _store?.Run(_store.Events.EndProgress));
+        }
+    }
 
     /// <summary>Looks at the commands that delay the end of the agent. A notice names them.</summary>
     public void ReviewCommands()

@@ -193,7 +193,7 @@ public sealed class StoreReturnTests : BlackboxTest
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void After_a_full_disk_a_node_gets_its_missed_events_and_counts_those_that_waited_in_memory(bool hasBacklog)
+    public void After_a_full_disk_a_node_gets_its_missed_events_and_counts_those_that_waited_in_memory(bool isKilled)
     {
         Require.MountNamespaces();
         string disk = Directory.CreateDirectory(PathOf("disk")).FullName;
@@ -215,14 +215,19 @@ public sealed class StoreReturnTests : BlackboxTest
             sender.Run("event", "-coalesce=false", "noise", new string('x', 400));
         }
 
-        if (hasBacklog)
-        {
-            Write("slow", "");
-        }
-
+        Write("slow", "");
         sender.Run("event", "-coalesce=false", "wipe", "full");
         AwaitRecorded("runs", 2);
-        node.Process.Send(hasBacklog ? Signal.Kill : Signal.Interrupt);
+        sender.Run("event", "-coalesce=false", "wipe", "waits");
+        sender.Run("event", "-coalesce=false", "marker");
+        node.Process.WaitForOutput("user-event: marker");
+        node.Process.Send(isKilled ? Signal.Kill : Signal.Terminate);
+        if (!isKilled)
+        {
+            node.Process.WaitForOutput("requesting serf shutdown");
+            File.Delete(PathOf("slow"));
+        }
+
         node.Process.WaitForExit();
         File.Delete(PathOf("slow"));
         sender.Run("event", "-coalesce=false", "wipe", "down");
@@ -230,9 +235,9 @@ public sealed class StoreReturnTests : BlackboxTest
 
         node = StartOnDisk();
 
-        Assert.Equal("first full down", PayloadsIn("runs", 3));
-        Assert.Equal(hasBacklog, node.Run("info").Contains("missed_events", StringComparison.Ordinal));
-        if (hasBacklog)
+        Assert.Equal(isKilled ? "first full down" : "first full waits down", PayloadsIn("runs", isKilled ? 3 : 4));
+        Assert.Equal(isKilled, node.Run("info").Contains("missed_events", StringComparison.Ordinal));
+        if (isKilled)
         {
             AwaitAlarm(node);
         }

@@ -126,9 +126,9 @@ internal sealed class OrderChecker(Machine machine)
         }
 
         // Only a later event about the same member waits for a script that is busy with another kind of event.
-        IEnumerable<Run> running = _due.Where(static other => other.StartedAt is not null);
+        List<Run> running = _due.FindAll(static other => other.StartedAt is not null);
         IEnumerable<Run> earlier = _due.TakeWhile(other => other != run)
-            .Where(other => !running.Any(busy => busy.Command == other.Command) || run.FollowsUp(other));
+            .Where(other => !running.Exists(busy => busy.Command == other.Command) || run.FollowsUp(other));
         return run.Event is MemberEvent
             ? running.Concat(earlier).Where(other => other.Event is MemberEvent && other.Command != run.Command)
             : [];

@@ -306,7 +306,8 @@ internal sealed class AgentLifecycle(
 
         // As in HashiCorp Serf, handlers outlive the agent, unless it is PID 1. With an event store, wait for
         // them: an unfinished run would count as interrupted after the next start.
-        bool isAwaited = agent.Handlers.BeginDrain(toTheEnd: agent.HasStore || isFirst || _grace.HasBegun);
+        bool isAwaited = agent.Handlers.BeginDrain(
+            toTheEnd: agent.HasStore || isFirst || _grace.HasBegun, runsStored: agent.HasUnsavedEvents);
 
         // Scripts that wait for each other keep their order for as long as they can still be started afterwards.
         if (isAwaited && !TryAwaitDrain(end + -TimeSpan.FromMilliseconds(HandlerDrainMillisecondsMax / 2)))

@@ -110,9 +110,9 @@ internal sealed partial class HandlerLoop
     }
 
     /// <inheritdoc cref="HandlerRunner.BeginDrain"/>
-    public void BeginDrain(bool toTheEnd)
+    public void BeginDrain(bool toTheEnd, bool runsStored)
     {
-        Scheduler.LeavesStored = true;
+        Scheduler.LeavesStored |= !runsStored;
         _extension.BeginDrain();
         _isDraining = true;
         _drainsToTheEnd = toTheEnd;
@@ -127,13 +127,19 @@ internal sealed partial class HandlerLoop
         }
     }
 
-    // Stored events wait in the store for the next start. A run that timed out still cleans up: without the
+    // Stored events wait on the disk for the next start. A run that timed out still cleans up: without the
     // agent it would die of SIGPIPE when it prints something, or keep running if it ignores SIGTERM.
     private bool HasWork()
     {
         foreach (HandlerQueue queue in Table.Queues)
         {
             if (queue is { WaitingCount: > 0, IsAbsent: false } || (_drainsToTheEnd && queue.IsActive))
+            {
+                return true;
+            }
+
+            // No disk has them, so this agent is the last that can run them.
+            if (!Scheduler.LeavesStored && !queue.IsAbsent && queue.Stored?.IsReady(Environment.TickCount64) == true)
             {
                 return true;
             }

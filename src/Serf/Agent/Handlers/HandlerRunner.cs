@@ -158,10 +158,11 @@ internal sealed class HandlerRunner : IAgentHandlers, IDisposable
     /// handler and no timed-out run is left. Any thread.
     /// </summary>
     /// <param name="toTheEnd">Whether all runs must have ended, too.</param>
+    /// <param name="runsStored">The events in the store cannot wait for the next agent.</param>
     /// <returns>False if there never was a handler. There is no call then.</returns>
-    public bool BeginDrain(bool toTheEnd)
+    public bool BeginDrain(bool toTheEnd, bool runsStored = false)
     {
-        _inbox.Post(() => Loop.BeginDrain(toTheEnd));
+        _inbox.Post(() => Loop.BeginDrain(toTheEnd, runsStored));
         return _thread is not null;
     }
 
