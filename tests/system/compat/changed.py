@@ -38,18 +38,20 @@ class Changes:
 def find_changes(released: Path, today: Path, project: str) -> Changes:
     changes = Changes()
     examples = _changed_examples(released, today)
+    files = {path: (_content(released / path), _content(_find(today, path)))
+             for path in _files_of(released, project) if "Harness" not in path.parts and STORED not in path.parts}
+    sources = [contents for path, contents in files.items() if path.suffix == ".cs"]
+    for path in (path for path, (old, new) in files.items() if path.suffix != ".cs" and old != new):
+        name = f'"{path.name}"'
+        if any(name in old for old, _ in sources):
+            examples.add(name)
+        else:
+            # Any test may use settings, scripts and recorded output that none of them names.
+            changes.is_everything = True
+
     affected = []
     others = []
-    for path in _files_of(released, project):
-        if "Harness" in path.parts or STORED in path.parts:
-            continue
-
-        old, new = _content(released / path), _content(_find(today, path))
-        if path.suffix != ".cs":
-            # Settings, scripts and recorded output, which any test may use.
-            changes.is_everything |= old != new
-            continue
-
+    for old, new in sources:
         methods = _changed_tests(old, new)
         if methods is None or any(example in old for example in examples):
             affected.append(old)

@@ -23,7 +23,8 @@ FILES = {
     "tests/P/Harness/Root.cs": source("Root", "    protected int Port() => 6;"),
     "tests/P/Base.cs": source("Base : Root", "    protected Tool Make() => new(3);", fact("Inherited", "Exits(4)")),
     "tests/P/A.cs": source("A : Base", FIRST, fact("Second", "Exits(2)")),
-    "tests/P/B.cs": source("B", fact("Third", 'Follow("docs/page.md", "P/StoredDirectories")')),
+    "tests/P/B.cs": source("B", fact("Third", 'Follow("docs/page.md", "P/StoredDirectories", "drive.py")')),
+    "tests/P/drive.py": "drives",
     "tests/P/StoredDirectories/1.tar.gz": "archived",
     "docs/page.md": "prints five",
 }
@@ -78,9 +79,10 @@ class ChangedTests(unittest.TestCase):
     def test_a_project_that_leaves_files_out_selects_all(self) -> None:
         self.assertEqual(ALL, selected("<Compile ", '<Compile Remove="A.cs" /><Compile '))
 
-    def test_a_page_selects_its_readers_and_other_data_selects_all(self) -> None:
+    def test_a_named_file_selects_its_readers_and_other_data_selects_all(self) -> None:
         self.assertEqual(["B.Third"], selected("five", "six"))
         self.assertEqual(["B.Third"], selected("archived", "rewritten"))
+        self.assertEqual(["B.Third"], selected("drives", "steers"))
         self.assertEqual(ALL, selected("recorded", "edited"))
 
 
