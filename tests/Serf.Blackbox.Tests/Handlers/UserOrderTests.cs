@@ -1,4 +1,5 @@
 using System;
+using System.IO;
 using Serf.Blackbox.Harness;
 using Xunit;
 
@@ -33,6 +34,24 @@ public sealed class UserOrderTests : BlackboxTest
         Assert.Contains($"waits for script 'sh {deploy}'", agent.Run("handlers"), StringComparison.Ordinal);
         Write("open", "");
         Assert.Equal(["deploy", "restart"], AwaitRecorded("runs", 2));
+    }
+
+    [Fact]
+    public void A_removed_script_stays_listed_while_others_wait_for_its_run()
+    {
+        string deploy = Write("deploy.sh", $"while [ -e '{PathOf("deploy.sh")}' ]; do sleep 0.1; done");
+        string config = Write("config.json", $$"""{ "event_handlers": ["user:deploy=sh {{deploy}}"] }""");
+        Agent agent = Start("n1", Restart, $"-config-file={config}");
+        agent.Run("event", "-coalesce=false", "deploy");
+        agent.Run("event", "-coalesce=false", "restart");
+        agent.Process.WaitForOutput("user-event: restart");
+
+        Write("config.json", "{}");
+        agent.Run("reload");
+
+        Assert.Matches(@"user:deploy .*deploy\.sh", agent.Run("handlers"));
+        File.Delete(deploy);
+        Assert.Equal(["restart"], AwaitRecorded("runs", 1));
     }
 
     [Fact]

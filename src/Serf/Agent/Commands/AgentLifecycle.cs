@@ -308,9 +308,26 @@ internal sealed class AgentLifecycle(
         // them: an unfinished run would count as interrupted after the next start.
         bool isAwaited = agent.Handlers.BeginDrain(
             toTheEnd: agent.HasStore || isFirst || _grace.HasBegun, runsStored: agent.HasUnsavedEvents);
+        if (!isAwaited)
+        {
+            return;
+        }
+
+        // A stop that ends soon prints only what HashiCorp Serf prints.
+        Instant silentEnd = MonotonicClock.Now + TimeSpan.FromMilliseconds(HandlerDrainMillisecondsMax);
+        if (silentEnd + TimeSpan.FromSeconds(1) < end)
+        {
+            if (TryAwaitDrain(silentEnd) || _isHurried)
+            {
+                return;
+            }
+
+            int seconds = (int)Math.Ceiling((end - MonotonicClock.Now).TotalSeconds);
+            log.Write(LogLevel.Info, $"agent: Waiting up to {seconds} seconds for event handlers to finish");
+        }
 
         // Scripts that wait for each other keep their order for as long as they can still be started afterwards.
-        if (isAwaited && !TryAwaitDrain(end + -TimeSpan.FromMilliseconds(HandlerDrainMillisecondsMax / 2)))
+        if (!TryAwaitDrain(end + -TimeSpan.FromMilliseconds(HandlerDrainMillisecondsMax / 2)))
         {
             agent.Handlers.Do(static scheduler => scheduler.Order.End());
             _ = TryAwaitDrain(end);

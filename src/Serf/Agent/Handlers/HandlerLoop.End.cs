@@ -64,20 +64,14 @@ internal sealed partial class HandlerLoop
     }
 
     /// <summary>
-    /// Describes all configured handlers, in the order of the configuration. A handler has a further entry
-    /// for each further job or query that it runs, and a removed handler stays until its job has ended.
+    /// Describes all configured handlers, in the order of the configuration. A handler has a further entry for each
+    /// further job or query that it runs. A removed handler stays while it runs a job, or others wait for its run.
     /// </summary>
     /// <param name="timeoutMilliseconds">That of a handler without its own; 0 for none.</param>
     public static List<HandlerState> Describe(HandlerScheduler scheduler, long timeoutMilliseconds)
     {
-        List<HandlerQueue> shown = [.. scheduler.Table.Queues];
-        shown.RemoveAll(static queue =>
-            (queue.Filters.Count == 0 || queue.SlotNumber > 0)
-                && queue is not ({ TakesJobs: true, Running: not null } or { IsQuerySlot: true, Running: not null }));
-        return shown.ConvertAll(queue => new HandlerState(
-            queue is { Filters.Count: 0, Running: UserEvent job } ? $"one:{job.Name}"
-                : queue.IsOnce ? $"{queue.DescribeFilters()},{HandlerRule.OnceWord}"
-                : queue.DescribeFilters(),
+        return scheduler.Table.Queues.FindAll(queue => IsShown(queue, scheduler)).ConvertAll(queue => new HandlerState(
+            EventsOf(queue),
             queue.Command,
             queue.IsWorker,
             queue.Running is not null,
@@ -117,6 +111,26 @@ internal sealed partial class HandlerLoop
         _isDraining = true;
         _drainsToTheEnd = toTheEnd;
     }
+
+    private static bool IsShown(HandlerQueue queue, HandlerScheduler scheduler)
+    {
+        if (queue is { Filters.Count: > 0, SlotNumber: 0 })
+        {
+            return true;
+        }
+
+        return queue.Running is not null && (queue.TakesJobs || queue.IsQuerySlot
+            || scheduler.Table.Queues.Exists(other => scheduler.Order.FindHolder(other) == queue));
+    }
+
+    // A removed handler has no filters.
+    private static string EventsOf(HandlerQueue queue) => queue switch
+    {
+        { Filters.Count: 0, Running: UserEvent running } => $"{(queue.TakesJobs ? "one" : "user")}:{running.Name}",
+        { Filters.Count: 0, Running: { } running } => running.Kind.Label(),
+        { IsOnce: true } => $"{queue.DescribeFilters()},{HandlerRule.OnceWord}",
+        _ => queue.DescribeFilters(),
+    };
 
     private void ReportDrained()
     {

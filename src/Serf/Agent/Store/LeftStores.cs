@@ -62,8 +62,9 @@ internal static class LeftStores
             {
                 log.Write(
                     LogLevel.Warn,
-                    $"agent: The default store {path} has {work}, and this agent does not use it. To go on with that "
-                    + "work, set event_store to that directory. To drop it, remove the directory");
+                    $"agent: The default store {path} has {work}, and this agent does not use it. Leave it if it "
+                    + "belongs to another agent of this host. Otherwise set event_store to that directory to go on "
+                    + "with that work, or remove the directory to drop it");
             }
         }
         catch (SerfException)
