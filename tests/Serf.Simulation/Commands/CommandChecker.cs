@@ -10,6 +10,7 @@ using Serf.Deploys;
 using Serf.Deploys.Runs;
 using Serf.Simulation.Agents;
 using Serf.Simulation.Files;
+using Serf.Simulation.Reports;
 using Serf.Simulation.Rollouts;
 
 namespace Serf.Simulation.Commands;
@@ -19,6 +20,16 @@ namespace Serf.Simulation.Commands;
 /// </summary>
 internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
 {
+    private const string ReceivedCommands = "commands that a node has received";
+
+    /// <summary>The power has failed while a default store was full. The command must still not start again.</summary>
+    public static readonly Excuse CommandWithoutDisk = new(
+        nameof(CommandWithoutDisk), "docs/protocol/event-store.md",
+        "From the first write that fails, all changes of the event files stay in memory", ReceivedCommands, 0.002);
+
+    // The commands that a machine has received while its store kept its changes in memory.
+    private readonly HashSet<(Machine Machine, EventId Id)> _unsaved = [];
+
     // The agent's clock when it has stored a command.
     private readonly Dictionary<(SimAgent Agent, EventId Id), long> _stored = [];
     private readonly HashSet<(SimAgent Agent, EventId Id)> _refused = [];
@@ -33,11 +44,23 @@ internal sealed class CommandChecker(SimCluster cluster) : AgentObserver
 
     public override void OnEvent(SimAgent agent, UserEvent userEvent, bool isMerging)
     {
-        if (userEvent.Command is not null)
+        if (userEvent.Command is null)
         {
-            _stored.TryAdd((agent, userEvent.Id), agent.WallTime);
-            bool hasRun = agent.Machine.Runs.Exists(run => run.Event.Id == userEvent.Id);
-            agent.Host.Require(hasRun ? "it has lost the event of a command that has run" : null);
+            return;
+        }
+
+        _stored.TryAdd((agent, userEvent.Id), agent.WallTime);
+        cluster.World.Report.Excuses.Count(ReceivedCommands);
+        if (agent.Machine.Runs.Exists(run => run.Event.Id == userEvent.Id))
+        {
+            bool wasUnsaved = _unsaved.Contains((agent.Machine, userEvent.Id));
+            agent.Host.Require(wasUnsaved ? null : "it has lost the event of a command that has run");
+            cluster.World.Report.Excuses.UseFor(CommandWithoutDisk, agent);
+        }
+
+        if (agent.Store?.Events.DiskError is not null)
+        {
+            _unsaved.Add((agent.Machine, userEvent.Id));
         }
     }
 
