@@ -246,6 +246,14 @@ internal sealed class OnceWorld
     {
         Excuses.Count(OnceChecker.Examinations);
         List<VoteStore> books = Voters.ConvertAll(machine => machine.Agent!.Votes!);
+
+        // Default stores choose their voters at the first call that all of them can answer.
+        if (VoterMajority.LatestOf(books) is null && Voters.TrueForAll(static machine => machine.HasDefaultStore))
+        {
+            _ = Call(Draw(Voters), "first");
+            _cluster.Run(15);
+        }
+
         if (VoterMajority.Exists(books))
         {
             return false;
