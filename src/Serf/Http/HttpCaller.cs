@@ -6,7 +6,7 @@ internal enum HttpCaller : byte
     /// <summary>It has no token, and the agent has <c>rpc_auth</c>.</summary>
     LockedOut,
 
-    /// <summary>It has no token, and is on another host.</summary>
+    /// <summary>It has no token, and may be on another host.</summary>
     Remote,
 
     /// <summary>It has no token, and is any user of this host.</summary>

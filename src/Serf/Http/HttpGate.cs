@@ -1,6 +1,6 @@
 using System;
-using System.Collections.Generic;
 using System.Text;
+using Serf.Agent.Addressing;
 using Serf.Cluster;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
@@ -9,19 +9,10 @@ using Serf.Rpc.Server;
 
 namespace Serf.Http;
 
-/// <summary>
-/// Decides whether a request is accepted. A page from another site that is open in a browser can send
-/// requests to this port, too. It cannot choose the headers Host and Origin, so these are checked.
-/// </summary>
+/// <summary>Decides who has sent a request, and whether it is accepted (<c>docs/http.md#access</c>).</summary>
 /// <param name="token">The token for full access: <c>rpc_auth</c>, or else the <see cref="HttpToken"/>.</param>
-/// <param name="hosts">Names under which this port is reached.</param>
-/// <param name="isFile">The port is a socket file, which web pages cannot reach.</param>
-internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hosts, bool isFile)
+internal sealed class HttpGate(ByteString token)
 {
-    private const int WordSize = 7;
-
-    private readonly HashSet<string> _hosts = new(hosts, StringComparer.OrdinalIgnoreCase) { "localhost" };
-
     /// <summary>The answer to a caller that lacks the <see cref="HttpToken"/>.</summary>
     public static HttpError NeedsToken { get; } = Unauthorized(
         "this needs the header Authorization: Bearer TOKEN. To get the token of this node, run: serf dashboard");
@@ -46,32 +37,27 @@ internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hos
     public HttpError? CheckControl(string subject) =>
         AllowsControl ? null : new HttpError(403, subject + " needs the setting http_control of the agent");
 
-    /// <returns>Null if the request was sent to this node by its own dashboard or by a program.</returns>
-    public HttpError? CheckPlace(in HttpHead head)
+    /// <summary>A page of another site that is open in a browser can send requests to this port too.</summary>
+    /// <returns>Null if the request is from the dashboard or from a program.</returns>
+    public static HttpError? CheckOrigin(in HttpHead head)
     {
-        if (!isFile && !head.Host.IsNil() && !IsOwn(head.Host))
-        {
-            return new HttpError(
-                421, "this node does not have the name in the header Host: add it to http_hosts");
-        }
-
-        int scheme = head.Origin.IndexOf("://"u8);
-        ReadOnlySpan<byte> site = scheme > 0 ? head.Origin[(scheme + 3)..] : default;
-        if (head.Origin.IsNil() || (scheme > 0 && Ascii.EqualsIgnoreCase(site, head.Host)))
+        if (head.Origin.IsNil())
         {
             return null;
         }
 
-        // A proxy may have replaced Host. The dashboard's header then shows that Origin has the replaced
-        // name.
-        return scheme <= 0 || head.Page.IsNil()
-            ? new HttpError(403, "pages of other sites may not use this port")
-            : IsOwn(site) ? null
-            : new HttpError(403, "this node does not have the name of the page: add it to http_hosts");
+        // A proxy may have replaced Host. A browser sends the dashboard's header only to the site of the page.
+        bool isOwnSite = !head.Page.IsNil() || Ascii.EqualsIgnoreCase(head.Site, head.Host);
+        return isOwnSite && !head.Site.IsEmpty ? null : new HttpError(403, "pages of other sites may not use this port");
     }
 
+    /// <summary>Who has sent a request, as long as it shows no token.</summary>
+    /// <param name="connected">Who has made its connection.</param>
+    public static HttpCaller CallerOf(HttpCaller connected, in HttpHead head) =>
+        connected is HttpCaller.Local or HttpCaller.RpcUser && IsPassedOn(head) ? HttpCaller.Remote : connected;
+
     /// <summary>Who a new connection is from, as long as it shows no token.</summary>
-    /// <param name="isLocal">It has come from a loopback address, or through a socket file.</param>
+    /// <param name="isLocal">Both its ends are loopback addresses, or it has come through a socket file.</param>
     public HttpCaller CallerOf(bool isLocal)
     {
         if (IsLocked)
@@ -87,28 +73,20 @@ internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hos
         return IsRpcOpen() ? HttpCaller.RpcUser : HttpCaller.Local;
     }
 
-    /// <returns>Null unless the header has one of the tokens.</returns>
-    public HttpCaller? HolderOf(ReadOnlySpan<byte> authorization)
+    /// <returns>Null unless it is one of the tokens.</returns>
+    public HttpCaller? HolderOf(ReadOnlySpan<byte> given) => TokenGuard.AccessOf(given, token, ReadToken) switch
     {
-        if (!HasBearer(authorization))
-        {
-            return null;
-        }
-
-        return TokenGuard.AccessOf(authorization[WordSize..], token, ReadToken) switch
-        {
-            ClientAccess.Full => HttpCaller.TokenHolder,
-            ClientAccess.ReadOnly => HttpCaller.Reader,
-            _ => null,
-        };
-    }
+        ClientAccess.Full => HttpCaller.TokenHolder,
+        ClientAccess.ReadOnly => HttpCaller.Reader,
+        _ => null,
+    };
 
     /// <summary>Whether a token would give the caller anything on such a route.</summary>
     public static bool GainsByToken(HttpCaller caller, HttpRight right) =>
         caller < LeastCallerOf(right) || (caller < HttpCaller.Reader && right != HttpRight.None);
 
     /// <returns>Null if the caller may use the route.</returns>
-    public HttpError? CheckRight(HttpCaller caller, HttpRoute route, ReadOnlySpan<byte> authorization)
+    public HttpError? CheckRight(HttpCaller caller, HttpRoute route, ReadOnlySpan<byte> given)
     {
         if (caller == HttpCaller.Reader && !route.IsReadOnly)
         {
@@ -121,13 +99,13 @@ internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hos
             return CheckControl("this");
         }
 
-        return caller < LeastCallerOf(route.Right) ? RefusalOf(authorization) : null;
+        return caller < LeastCallerOf(route.Right) ? RefusalOf(given) : null;
     }
 
     /// <summary>The answer to a caller without a valid token.</summary>
-    public HttpError RefusalOf(ReadOnlySpan<byte> authorization)
+    public HttpError RefusalOf(ReadOnlySpan<byte> given)
     {
-        if (HasBearer(authorization))
+        if (!given.IsEmpty)
         {
             return Unauthorized("the token is wrong");
         }
@@ -147,16 +125,34 @@ internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hos
 
     private static HttpError Unauthorized(string text) => new(401, text, "WWW-Authenticate: Bearer realm=\"serf\"\r\n");
 
-    private static bool HasBearer(ReadOnlySpan<byte> authorization) =>
-        authorization.Length > WordSize && Ascii.EqualsIgnoreCase(authorization[..WordSize], "bearer "u8);
-
-    private bool IsOwn(ReadOnlySpan<byte> host)
+    // A local proxy or browser may be acting for somebody else.
+    private static bool IsPassedOn(in HttpHead head)
     {
-        // [::1]:7374, 10.0.0.5:7374 or a name
+        if (head.IsForwarded)
+        {
+            return true;
+        }
+
+        // Any other name has led to a proxy, or is that of a website which has pointed it here (DNS rebinding).
+        if (!head.Host.IsNil() && !IsLocalHost(head.Host))
+        {
+            return true;
+        }
+
+        // A proxy has replaced Host, and Origin still has the name.
+        return !head.Origin.IsNil() && !IsLocalHost(head.Site);
+    }
+
+    /// <param name="host">Such as <c>[::1]:7374</c>, <c>127.0.0.1</c> or <c>localhost:7374</c>.</param>
+    private static bool IsLocalHost(ReadOnlySpan<byte> host)
+    {
         int end = host.StartsWith("["u8) ? host.IndexOf((byte)']') + 1 : host.IndexOf((byte)':');
         string name = ByteText.FromBytes(end <= 0 ? host : host[..end]);
-        return NodeAddress.TryParseIp(name.AsSpan().Trim("[]"), 0, out _)
-            || _hosts.Contains(name.EndsWith('.') ? name[..^1] : name);
+
+        // Programs connect to the address on which the port listens, and the wildcard leads to this host.
+        return NodeAddress.TryParseIp(name.AsSpan().Trim("[]"), 0, out NodeAddress address)
+            ? address.IsUnspecified || AgentNetwork.IsLoopback(address.Canonical())
+            : name.AsSpan().TrimEnd('.').Equals("localhost", StringComparison.OrdinalIgnoreCase);
     }
 }
 
@@ -194,7 +190,6 @@ internal sealed record HttpError(int Status, string Text, string Headers = "")
         413 => "Content Too Large",
         415 => "Unsupported Media Type",
         417 => "Expectation Failed",
-        421 => "Misdirected Request",
         424 => "Failed Dependency",
         429 => "Too Many Requests",
         431 => "Request Header Fields Too Large",

@@ -28,17 +28,36 @@ internal ref struct HttpHead
 
     public ReadOnlySpan<byte> Origin;
 
-    public ReadOnlySpan<byte> Authorization;
-
-    /// <summary>The header <c>Serf-Page</c>. A browser sends it only to the site of the page that has set
-    /// it.</summary>
+    /// <summary>The header <c>Serf-Page</c> of the dashboard: its token, or 1 while it has none.</summary>
     public ReadOnlySpan<byte> Page;
+
+    private ReadOnlySpan<byte> _authorization;
 
     // The host of a target such as http://web1/v1/members; empty for a path.
     private ReadOnlySpan<byte> _authority;
     private bool _hasLength;
     private bool _keepsOpen;
     private bool _closes;
+
+    /// <summary>Empty for none. Other kinds of <c>Authorization</c>, such as a password, are for a proxy.</summary>
+    public readonly ReadOnlySpan<byte> Token
+    {
+        get
+        {
+            if (!Page.IsEmpty && !Page.SequenceEqual("1"u8))
+            {
+                return Page;
+            }
+
+            return Begins(_authorization, "bearer "u8) ? _authorization["bearer "u8.Length..] : default;
+        }
+    }
+
+    /// <summary>The host and port in <see cref="Origin"/>; empty if it has none.</summary>
+    public readonly ReadOnlySpan<byte> Site => Origin.IndexOf("://"u8) is > 0 and int end ? Origin[(end + 3)..] : default;
+
+    /// <summary>A header says that a proxy has passed the request on.</summary>
+    public bool IsForwarded { get; private set; }
 
     /// <summary>Such as GET.</summary>
     public ReadOnlySpan<byte> Method { get; private set; }
@@ -203,6 +222,8 @@ internal ref struct HttpHead
             return new HttpError(400, "a header contains control characters");
         }
 
+        IsForwarded |= Is(name, "forwarded"u8) || Begins(name, "x-forwarded-"u8) || Is(name, "x-real-ip"u8)
+            || Is(name, "via"u8);
         return name.Length switch
         {
             4 when Is(name, "host"u8) => TakeOnce("Host", value, ref Host),
@@ -211,7 +232,7 @@ internal ref struct HttpHead
             9 when Is(name, "serf-page"u8) => TakeOnce("Serf-Page", value, ref Page),
             10 when Is(name, "connection"u8) => TakeConnection(value),
             11 when Is(name, "traceparent"u8) => TakeTrace(value),
-            13 when Is(name, "authorization"u8) => TakeOnce("Authorization", value, ref Authorization),
+            13 when Is(name, "authorization"u8) => TakeOnce("Authorization", value, ref _authorization),
             13 when Is(name, "last-event-id"u8) => TakeLastEvent(value),
             14 when Is(name, "content-length"u8) => TakeLength(value),
             15 when Is(name, "idempotency-key"u8) => TakeKey(value),
@@ -223,6 +244,9 @@ internal ref struct HttpHead
 
     private static bool Is(ReadOnlySpan<byte> name, ReadOnlySpan<byte> lower) =>
         Ascii.EqualsIgnoreCase(name, lower);
+
+    private static bool Begins(ReadOnlySpan<byte> text, ReadOnlySpan<byte> lower) =>
+        text.Length >= lower.Length && Is(text[..lower.Length], lower);
 
     private static HttpError Twice(string name) => new(400, $"the header {name} comes twice");
 

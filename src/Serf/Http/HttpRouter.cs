@@ -38,14 +38,14 @@ internal sealed class HttpRouter(IClientAgent agent, HttpGate gate, TokenGuard g
     /// <returns>Null if the request will be answered.</returns>
     public HttpError? Check(HttpSession session, in HttpHead head, Instant now)
     {
-        if (gate.CheckPlace(head) is { } error)
+        if (HttpGate.CheckOrigin(head) is { } error)
         {
             return error;
         }
 
         HttpRoute? route = Find(head.Path, out _);
         HttpCaller caller = CallerOf(session, route, head, out bool isWrongToken);
-        if (isWrongToken && guard.Missed(head.Authorization, now))
+        if (isWrongToken && guard.Missed(head.Token, now))
         {
             agent.Log.Write(
                 LogLevel.Warn,
@@ -54,7 +54,7 @@ internal sealed class HttpRouter(IClientAgent agent, HttpGate gate, TokenGuard g
 
         if (caller == HttpCaller.LockedOut && route?.Right != HttpRight.None)
         {
-            return gate.RefusalOf(head.Authorization);
+            return gate.RefusalOf(head.Token);
         }
 
         if (route is null)
@@ -62,7 +62,7 @@ internal sealed class HttpRouter(IClientAgent agent, HttpGate gate, TokenGuard g
             return head.IsForServer ? null : new HttpError(404, "nothing is here: see docs/http.md");
         }
 
-        return route.CheckMethod(head) ?? (head.IsOptions ? null : gate.CheckRight(caller, route, head.Authorization));
+        return route.CheckMethod(head) ?? (head.IsOptions ? null : gate.CheckRight(caller, route, head.Token));
     }
 
     /// <summary>Other requests may come from anybody, so they get none of the room for large bodies.</summary>
@@ -120,14 +120,15 @@ internal sealed class HttpRouter(IClientAgent agent, HttpGate gate, TokenGuard g
     private HttpCaller CallerOf(HttpSession session, HttpRoute? route, in HttpHead head, out bool isWrongToken)
     {
         isWrongToken = false;
-        if (head.Authorization.IsEmpty || !HttpGate.GainsByToken(session.Caller, route?.Right ?? HttpRight.Monitor))
+        HttpCaller caller = HttpGate.CallerOf(session.Caller, head);
+        if (head.Token.IsEmpty || !HttpGate.GainsByToken(caller, route?.Right ?? HttpRight.Monitor))
         {
-            return session.Caller;
+            return caller;
         }
 
-        HttpCaller? holder = gate.HolderOf(head.Authorization);
+        HttpCaller? holder = gate.HolderOf(head.Token);
         isWrongToken = holder is null;
-        return holder ?? session.Caller;
+        return holder ?? caller;
     }
 
     private HttpRoute? Find(ReadOnlySpan<byte> path, out ReadOnlySpan<byte> name)

@@ -48,7 +48,7 @@ internal sealed class HttpServer(
         bool isFile = UnixEndPoint.HasScheme(address);
         bool isLocked = !agent.AuthKey.IsEmpty;
         ByteString token = isLocked ? agent.AuthKey : ByteString.FromText(agent.Dashboard.Token);
-        HttpGate gate = new(token, [node.ToString(), .. options.Get(Settings.HttpHosts)], isFile)
+        HttpGate gate = new(token)
         {
             AllowsControl = options.Get(Settings.HttpControl),
             ReadToken = agent.ReadAuthKey,

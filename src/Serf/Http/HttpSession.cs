@@ -79,7 +79,7 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
     /// <inheritdoc cref="IRpcOutput.ClientText"/>
     public string ClientText => output.ClientText;
 
-    /// <inheritdoc cref="HttpGate.CallerOf" path="/summary"/>
+    /// <inheritdoc cref="HttpGate.CallerOf(bool)" path="/summary"/>
     public HttpCaller Caller { get; init; }
 
     /// <summary>The client wants the head of the answer only.</summary>
@@ -380,7 +380,7 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
     // After many wrong tokens, every request with a token has to wait.
     private bool TryAdmit(in HttpHead head, Instant now)
     {
-        if (_isAdmitted || head.Authorization.IsEmpty)
+        if (_isAdmitted || head.Token.IsEmpty)
         {
             return true;
         }

@@ -8,8 +8,8 @@ namespace Serf.Tests.Http;
 
 public sealed class ChunkedBodyTests
 {
-    private const string Head = "POST /v1/event/a HTTP/1.1\nHost: web1\nTransfer-Encoding: chunked\n\n";
-    private const string Health = "GET /healthz HTTP/1.1\nHost: web1\n\n";
+    private const string Head = "POST /v1/event/a HTTP/1.1\nHost: localhost\nTransfer-Encoding: chunked\n\n";
+    private const string Health = "GET /healthz HTTP/1.1\nHost: localhost\n\n";
 
     [Theory]
     [InlineData("0\n\n", "")]

@@ -209,7 +209,7 @@ public sealed class HttpAccessTests
     {
         HttpFixture bed = NewBed(Caller.LocalUser);
 
-        bed.Send($"POST /v1/query/{Open} HTTP/1.1\nHost: web1\n{token}\n");
+        bed.Send($"POST /v1/query/{Open} HTTP/1.1\nHost: localhost\n{token}\n");
         bed.Agent.LastQuery!.Silent(_node, QuerySilence.Failed, "exit status 3\nsecret"u8.ToArray());
 
         Assert.Contains($"\"detail\":\"{detail}\"", bed.Take(), StringComparison.Ordinal);
@@ -333,7 +333,7 @@ public sealed class HttpAccessTests
     /// <returns>The status; 0 if the answer waits for the cluster.</returns>
     private static int Ask(HttpFixture bed, string line, Caller caller)
     {
-        string answer = bed.Send($"{line} HTTP/1.1\nHost: web1\n{(caller == Caller.OtherHostWithToken ? Token : "")}\n");
+        string answer = bed.Send($"{line} HTTP/1.1\nHost: localhost\n{(caller == Caller.OtherHostWithToken ? Token : "")}\n");
         return answer.Length == 0 ? 0 : int.Parse(answer.AsSpan(9, 3));
     }
 }

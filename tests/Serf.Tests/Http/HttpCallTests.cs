@@ -43,11 +43,11 @@ public sealed class HttpCallTests
         string line, string body, string call, bool isControl)
     {
         const string Token = "Authorization: Bearer secret\n";
-        Assert.Equal(("401", ""), Try("Host: web1\n", allowsControl: true));
-        Assert.Equal(("421", ""), Try("Host: evil.example\n" + Token, allowsControl: true));
-        Assert.Equal(("403", ""), Try("Host: web1\nOrigin: http://evil.example\n" + Token, allowsControl: true));
-        Assert.Equal(call, Try("Host: web1\nOrigin: http://web1\n" + Token, allowsControl: true).Calls);
-        (string status, string calls) = Try("Host: web1\n" + Token, allowsControl: false);
+        Assert.Equal(("401", ""), Try("Host: localhost\n", allowsControl: true));
+        Assert.Equal(call, Try("Host: serf.example\n" + Token, allowsControl: true).Calls);
+        Assert.Equal(("403", ""), Try("Host: localhost\nOrigin: http://evil.example\n" + Token, allowsControl: true));
+        Assert.Equal(call, Try("Host: localhost\nOrigin: http://localhost\n" + Token, allowsControl: true).Calls);
+        (string status, string calls) = Try("Host: localhost\n" + Token, allowsControl: false);
         Assert.Equal((isControl, isControl ? "" : call), (status == "403", calls));
 
         (string Status, string Calls) Try(string headers, bool allowsControl)
@@ -72,7 +72,7 @@ public sealed class HttpCallTests
     public void A_call_with_a_mistake_does_nothing(string path, string body)
     {
         HttpFixture bed = new(allowsControl: true);
-        string answer = bed.Send($"POST {path} HTTP/1.1\nHost: web1\n{OwnToken}Content-Length: {body.Length}\n\n{body}");
+        string answer = bed.Send($"POST {path} HTTP/1.1\nHost: localhost\n{OwnToken}Content-Length: {body.Length}\n\n{body}");
         Assert.StartsWith("HTTP/1.1 400 ", answer, StringComparison.Ordinal);
         Assert.Empty(bed.Agent.Calls);
     }
@@ -158,7 +158,7 @@ public sealed class HttpCallTests
         bed.Put("a");
         bed.Put("b");
         bed.Put("c", MemberStatus.Failed);
-        bed.Send($"GET /v1/events/{Id}?wait=5m HTTP/1.1\nHost: web1\n\n");
+        bed.Send($"GET /v1/events/{Id}?wait=5m HTTP/1.1\nHost: localhost\n\n");
         Report(bed, "a", RunState.Unknown);
         bed.Pass(TimeSpan.FromSeconds(3));
         Assert.Equal("", bed.Take());
@@ -174,7 +174,7 @@ public sealed class HttpCallTests
     public void Results_that_come_after_a_head_do_not_get_into_the_next_answer()
     {
         HttpFixture bed = new();
-        bed.Send($"HEAD /v1/events/{Id}?wait=5m HTTP/1.1\nHost: web1\n\n");
+        bed.Send($"HEAD /v1/events/{Id}?wait=5m HTTP/1.1\nHost: localhost\n\n");
         Report(bed, "a", RunState.Waiting);
         Assert.StartsWith("HTTP/1.1 200 ", bed.Take(), StringComparison.Ordinal);
         bed.Get("/v1/query/load", method: "POST");
@@ -274,17 +274,17 @@ public sealed class HttpCallTests
     public void The_methods_of_a_path_are_named(string line, int status, string methods)
     {
         HttpFixture bed = new(allowsControl: true);
-        string answer = bed.Send(line + " HTTP/1.1\nHost: web1\n\n");
+        string answer = bed.Send(line + " HTTP/1.1\nHost: localhost\n\n");
         Assert.StartsWith($"HTTP/1.1 {status} ", answer, StringComparison.Ordinal);
         Assert.Contains($"\r\nAllow: {methods}\r\n", answer, StringComparison.Ordinal);
         Assert.Empty(bed.Agent.Calls);
     }
 
     [Theory]
-    [InlineData("HTTP://web1:7374/healthz", "Host: evil.example\n", 200)]
-    [InlineData("http://web1", "Host: web1\n", 200)]
-    [InlineData("http://evil.example/healthz", "Host: web1\n", 421)]
-    [InlineData("http://web1/healthz", "Host: evil.example\nOrigin: http://evil.example\n", 403)]
+    [InlineData("HTTP://localhost:7374/v1/members", "Host: evil.example\n", 200)]
+    [InlineData("http://localhost", "Host: localhost\n", 200)]
+    [InlineData("http://evil.example/v1/members", "Host: localhost\n", 401)]
+    [InlineData("http://localhost/healthz", "Host: evil.example\nOrigin: http://evil.example\n", 403)]
     public void The_host_of_a_whole_address_takes_the_place_of_the_header(string target, string headers, int status) =>
         Assert.StartsWith(
             $"HTTP/1.1 {status} ", new HttpFixture().Send($"GET {target} HTTP/1.1\n{headers}\n"), StringComparison.Ordinal);
@@ -301,7 +301,7 @@ public sealed class HttpCallTests
     public void A_client_that_has_closed_its_side_gets_its_answer()
     {
         HttpFixture bed = new(allowsControl: true) { Agent = { IsSlow = true } };
-        Assert.Equal("", bed.Send("POST /v1/leave HTTP/1.1\nHost: web1\n\n"));
+        Assert.Equal("", bed.Send("POST /v1/leave HTTP/1.1\nHost: localhost\n\n"));
         Assert.True(bed.Session.EndInput());
         bed.Pass(TimeSpan.FromSeconds(1));
         bed.Agent.Complete();

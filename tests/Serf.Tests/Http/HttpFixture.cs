@@ -28,24 +28,24 @@ internal sealed class HttpFixture
 
     /// <param name="token">The setting <c>rpc_auth</c>.</param>
     public HttpFixture(
-        string token = "", bool isFile = false, bool allowsControl = false, bool isLocal = true, bool isRpcOpen = true)
-        : this((null, new RecentEvents()), token, isFile, allowsControl, isLocal, isRpcOpen)
+        string token = "", bool allowsControl = false, bool isLocal = true, bool isRpcOpen = true)
+        : this((null, new RecentEvents()), token, allowsControl, isLocal, isRpcOpen)
     {
     }
 
     public HttpFixture(IPastEvents past)
-        : this((null, past), "", isFile: false, allowsControl: false)
+        : this((null, past), "", allowsControl: false)
     {
     }
 
     /// <summary>Another connection to the same agent.</summary>
     public HttpFixture(HttpFixture other)
-        : this((other.Feeds, other.Past), "", isFile: false, allowsControl: false)
+        : this((other.Feeds, other.Past), "", allowsControl: false)
     {
     }
 
     private HttpFixture(
-        (EventFeeds? Feeds, IPastEvents Past) events, string token, bool isFile, bool allowsControl,
+        (EventFeeds? Feeds, IPastEvents Past) events, string token, bool allowsControl,
         bool isLocal = true, bool isRpcOpen = true)
     {
         ByteString node = ByteString.FromText("web1");
@@ -54,7 +54,7 @@ internal sealed class HttpFixture
         Feeds = events.Feeds ?? new EventFeeds(Past, node, Agent.Members);
         Feeds.Begin();
         MetricsPage metrics = new(Agent, node, Metrics, Runs);
-        HttpGate gate = new(ByteString.FromText(token.Length > 0 ? token : OwnToken), ["web1", "cluster.example"], isFile)
+        HttpGate gate = new(ByteString.FromText(token.Length > 0 ? token : OwnToken))
         {
             AllowsControl = allowsControl,
             ReadToken = token.Length > 0 ? ByteString.FromText(ReadToken) : default,
@@ -122,7 +122,7 @@ internal sealed class HttpFixture
     /// <summary>Sends a request without a body, and returns the status and the body of the answer.</summary>
     public (int Status, string Body) Get(string path, string headers = "", string method = "GET")
     {
-        string answer = Send($"{method} {path} HTTP/1.1\nHost: web1\n{headers}\n");
+        string answer = Send($"{method} {path} HTTP/1.1\nHost: localhost\n{headers}\n");
         int end = answer.IndexOf("\r\n\r\n", StringComparison.Ordinal);
         return (int.Parse(answer.AsSpan(9, 3)), answer[(end + 4)..]);
     }

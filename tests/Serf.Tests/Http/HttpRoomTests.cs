@@ -10,8 +10,8 @@ namespace Serf.Tests.Http;
 
 public sealed class HttpRoomTests
 {
-    private const string Wait = "POST /v1/event/a?wait=1m HTTP/1.1\r\nHost: web1\r\n\r\n";
-    private const string Large = "POST /v1/event/a HTTP/1.1\r\nHost: web1\r\nContent-Length: 1048576\r\n\r\n";
+    private const string Wait = "POST /v1/event/a?wait=1m HTTP/1.1\r\nHost: localhost\r\n\r\n";
+    private const string Large = "POST /v1/event/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1048576\r\n\r\n";
 
     private readonly HttpFixture _bed = new();
 
@@ -36,8 +36,8 @@ public sealed class HttpRoomTests
     }
 
     [Theory]
-    [InlineData("GET /healthz HTTP/1.1\r\nHost: web1\r\nContent-Length: 1048576\r\n\r\n")]
-    [InlineData("OPTIONS /v1/event/a HTTP/1.1\r\nHost: web1\r\nContent-Length: 1048576\r\n\r\n")]
+    [InlineData("GET /healthz HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1048576\r\n\r\n")]
+    [InlineData("OPTIONS /v1/event/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1048576\r\n\r\n")]
     public void A_large_body_that_no_route_uses_is_refused_and_takes_no_memory(string request)
     {
         List<Client> others = Open(request, 2 * HttpRoom.BodyTotalSizeMax / HttpHead.BodySizeMax);
@@ -49,7 +49,7 @@ public sealed class HttpRoomTests
     [Fact]
     public void Asking_for_the_methods_takes_no_wait()
     {
-        Open("OPTIONS /v1/event/a?wait=1h HTTP/1.1\r\nHost: web1\r\nContent-Length: 5\r\n\r\n", HttpRoom.WaitCountMax);
+        Open("OPTIONS /v1/event/a?wait=1h HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\n\r\n", HttpRoom.WaitCountMax);
 
         Open(Wait, 1);
 
@@ -92,7 +92,7 @@ public sealed class HttpRoomTests
     {
         Client client = new(new HttpSession(_bed.Site, _bed.Output, _bed.Now) { IsBrief = true, Caller = _bed.Session.Caller }, _bed.Output);
 
-        client.Session.Receive("GET /healthz HTTP/1.1\r\nHost: web1\r\n\r\n"u8, _bed.Now);
+        client.Session.Receive("GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n"u8, _bed.Now);
 
         Assert.Matches("(?s)^HTTP/1.1 200 .*Connection: close", client.Answer);
         Assert.True(client.Output.IsClosed);

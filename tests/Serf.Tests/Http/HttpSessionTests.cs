@@ -17,14 +17,14 @@ namespace Serf.Tests.Http;
 
 public sealed class HttpSessionTests
 {
-    private const string Health = "GET /healthz HTTP/1.1\nHost: web1\n\n";
+    private const string Health = "GET /healthz HTTP/1.1\nHost: localhost\n\n";
 
     [Fact]
     public void Requests_that_come_together_or_in_pieces_are_answered_in_their_order()
     {
         HttpFixture bed = new() { Agent = { NotReadyReason = "joining 10.0.0.1" } };
 
-        string both = bed.Send(Health + "GET /readyz HTTP/1.1\nHost: web1\n\n");
+        string both = bed.Send(Health + "GET /readyz HTTP/1.1\nHost: localhost\n\n");
         Assert.Matches("(?s)^HTTP/1.1 200 OK\r\n.*\r\n\r\nok\nHTTP/1.1 503 .*\r\n\r\njoining 10.0.0.1\n$", both);
 
         string answer = string.Concat(Health.Select(letter => bed.Send(letter.ToString())));
@@ -51,28 +51,28 @@ public sealed class HttpSessionTests
 
     [Theory]
     [InlineData("\n\n\n\n\n", 400)]
-    [InlineData("\rGET /healthz HTTP/1.1\nHost: web1\n\n", 400)]
+    [InlineData("\rGET /healthz HTTP/1.1\nHost: localhost\n\n", 400)]
     [InlineData("GET /healthz HTTP/1.1\n\n", 400)]
     [InlineData("GET /healthz HTTP/1.1\nHost: a\nHost: b\n\n", 400)]
     [InlineData("GET /healthz HTTP/1.1\nHost : a\n\n", 400)]
-    [InlineData("GET /healthz HTTP/1.1\nHost: web1\n folded: b\n\n", 400)]
-    [InlineData("GET /healthz HTTP/1.1\nHost: web1\nX: a\u0001\n\n", 400)]
-    [InlineData("GET  /healthz HTTP/1.1\nHost: web1\n\n", 400)]
-    [InlineData("GET ftp://web1/healthz HTTP/1.1\nHost: web1\n\n", 400)]
-    [InlineData("GET http:///healthz HTTP/1.1\nHost: web1\n\n", 400)]
-    [InlineData("GET http://me@web1/healthz HTTP/1.1\nHost: web1\n\n", 400)]
-    [InlineData("GET * HTTP/1.1\nHost: web1\n\n", 400)]
-    [InlineData("GET /healthz HTTP/2.0\nHost: web1\n\n", 505)]
-    [InlineData("POST /v1/event/a HTTP/1.1\nHost: web1\nTransfer-Encoding: gzip, chunked\n\n", 501)]
-    [InlineData("POST /v1/event/a HTTP/1.1\nHost: web1\nTransfer-Encoding: chunked\nTransfer-Encoding: chunked\n\n", 400)]
-    [InlineData("POST /v1/event/a HTTP/1.1\nHost: web1\nTransfer-Encoding: chunked\nContent-Length: 0\n\n", 400)]
+    [InlineData("GET /healthz HTTP/1.1\nHost: localhost\n folded: b\n\n", 400)]
+    [InlineData("GET /healthz HTTP/1.1\nHost: localhost\nX: a\u0001\n\n", 400)]
+    [InlineData("GET  /healthz HTTP/1.1\nHost: localhost\n\n", 400)]
+    [InlineData("GET ftp://web1/healthz HTTP/1.1\nHost: localhost\n\n", 400)]
+    [InlineData("GET http:///healthz HTTP/1.1\nHost: localhost\n\n", 400)]
+    [InlineData("GET http://me@web1/healthz HTTP/1.1\nHost: localhost\n\n", 400)]
+    [InlineData("GET * HTTP/1.1\nHost: localhost\n\n", 400)]
+    [InlineData("GET /healthz HTTP/2.0\nHost: localhost\n\n", 505)]
+    [InlineData("POST /v1/event/a HTTP/1.1\nHost: localhost\nTransfer-Encoding: gzip, chunked\n\n", 501)]
+    [InlineData("POST /v1/event/a HTTP/1.1\nHost: localhost\nTransfer-Encoding: chunked\nTransfer-Encoding: chunked\n\n", 400)]
+    [InlineData("POST /v1/event/a HTTP/1.1\nHost: localhost\nTransfer-Encoding: chunked\nContent-Length: 0\n\n", 400)]
     [InlineData("POST /v1/event/a HTTP/1.0\nTransfer-Encoding: chunked\n\n", 400)]
-    [InlineData("POST /v1/event/a HTTP/1.1\nHost: web1\nContent-Encoding: gzip\nContent-Length: 1\n\n", 415)]
-    [InlineData("POST /v1/event/a HTTP/1.1\nHost: web1\nContent-Length: 1\nContent-Length: 1\n\n", 400)]
-    [InlineData("POST /v1/event/a HTTP/1.1\nHost: web1\nContent-Length: +1\n\n", 400)]
-    [InlineData("POST /v1/event/a HTTP/1.1\nHost: web1\nContent-Length: 1048577\n\n", 413)]
-    [InlineData("POST /v1/event/a HTTP/1.1\nHost: web1\nContent-Length: 99999999999999999999\n\n", 413)]
-    [InlineData("POST /v1/event/a HTTP/1.1\nHost: web1\nExpect: a pony\n\n", 417)]
+    [InlineData("POST /v1/event/a HTTP/1.1\nHost: localhost\nContent-Encoding: gzip\nContent-Length: 1\n\n", 415)]
+    [InlineData("POST /v1/event/a HTTP/1.1\nHost: localhost\nContent-Length: 1\nContent-Length: 1\n\n", 400)]
+    [InlineData("POST /v1/event/a HTTP/1.1\nHost: localhost\nContent-Length: +1\n\n", 400)]
+    [InlineData("POST /v1/event/a HTTP/1.1\nHost: localhost\nContent-Length: 1048577\n\n", 413)]
+    [InlineData("POST /v1/event/a HTTP/1.1\nHost: localhost\nContent-Length: 99999999999999999999\n\n", 413)]
+    [InlineData("POST /v1/event/a HTTP/1.1\nHost: localhost\nExpect: a pony\n\n", 417)]
     [InlineData("handshake", 400)]
     [InlineData("\u0081\u00a7Command", 400)]
     public void A_malformed_request_is_refused_and_ends_the_connection(string request, int status)
@@ -138,38 +138,13 @@ public sealed class HttpSessionTests
     }
 
     [Theory]
-    [InlineData("10.1.2.3", 200)]
-    [InlineData("[fe80::1]:7374", 200)]
-    [InlineData("localhost:1", 200)]
-    [InlineData("WEB1:7374", 200)]
-    [InlineData("cluster.example.", 200)]
-    [InlineData("evil.example", 421)]
-    [InlineData("web1.evil.example", 421)]
-    [InlineData("", 421)]
-    public void The_header_host_must_name_this_node(string host, int status)
-    {
-        string answer = new HttpFixture().Send($"GET /healthz HTTP/1.1\nHost: {host}\n\n");
-        Assert.StartsWith($"HTTP/1.1 {status} ", answer, StringComparison.Ordinal);
-        string byFile = new HttpFixture(isFile: true).Send($"GET /healthz HTTP/1.1\nHost: {host}\n\n");
-        Assert.StartsWith("HTTP/1.1 200 ", byFile, StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData("http://web1", 200)]
-    [InlineData("https://WEB1", 200)]
-    [InlineData("http://web1:80", 403)]
+    [InlineData("http://localhost", 200)]
+    [InlineData("https://LOCALHOST", 200)]
+    [InlineData("http://localhost:80", 403)]
     [InlineData("http://evil.example", 403)]
     [InlineData("null", 403)]
     public void A_page_of_another_site_is_refused(string origin, int status) =>
         Assert.Equal(status, new HttpFixture().Get("/v1/members", $"Origin: {origin}\n").Status);
-
-    [Theory]
-    [InlineData("http://10.0.0.5:8080", 200)]
-    [InlineData("https://web1:8443", 200)]
-    [InlineData("http://rebound.example", 403)]
-    [InlineData("null", 403)]
-    public void The_page_works_behind_a_proxy_under_the_names_that_Host_may_have(string origin, int status) =>
-        Assert.Equal(status, new HttpFixture().Get("/v1/members", $"Origin: {origin}\nSerf-Page: 1\n").Status);
 
     [Fact]
     public void The_token_guards_everything_but_health_and_the_page()
@@ -189,7 +164,7 @@ public sealed class HttpSessionTests
         Assert.Equal(200, bed.Get("/v1/members", "Authorization: bearer secret\n").Status);
         Assert.Equal("{\"error\":\"the token is wrong\"}\n", bed.Get("/v1/members", "Authorization: Bearer old\n").Body);
         Assert.Contains(
-            "\r\nWWW-Authenticate: Bearer ", bed.Send("GET /metrics HTTP/1.1\nHost: web1\n\n"), StringComparison.Ordinal);
+            "\r\nWWW-Authenticate: Bearer ", bed.Send("GET /metrics HTTP/1.1\nHost: localhost\n\n"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -201,7 +176,7 @@ public sealed class HttpSessionTests
             Assert.Equal(401, bed.Get("/v1/members", $"Authorization: Bearer no{number}\n").Status);
         }
 
-        const string Right = "GET /v1/members HTTP/1.1\nHost: web1\nAuthorization: Bearer secret\n\n";
+        const string Right = "GET /v1/members HTTP/1.1\nHost: localhost\nAuthorization: Bearer secret\n\n";
         Assert.Equal("", bed.Send(Right));
         Assert.False(bed.Session.WantsInput);
         bed.Pass(TimeSpan.FromSeconds(1));
@@ -214,7 +189,7 @@ public sealed class HttpSessionTests
     {
         HttpFixture bed = new();
         string answer = bed.Send(
-            "POST /v1/event/de%20ploy?coalesce=false HTTP/1.1\nHost: web1\nContent-Length: 2\n\nv1" + Health);
+            "POST /v1/event/de%20ploy?coalesce=false HTTP/1.1\nHost: localhost\nContent-Length: 2\n\nv1" + Health);
 
         Assert.Contains("{\"id\":\"5-0000000000000006\"}", answer, StringComparison.Ordinal);
         Assert.EndsWith("\r\n\r\nok\n", answer, StringComparison.Ordinal);
@@ -266,7 +241,7 @@ public sealed class HttpSessionTests
     public void A_client_that_waits_for_a_word_before_its_body_gets_one()
     {
         HttpFixture bed = new();
-        const string Head = "POST /v1/event/a HTTP/1.1\nHost: web1\nExpect: 100-continue\nContent-Length: 2\n\n";
+        const string Head = "POST /v1/event/a HTTP/1.1\nHost: localhost\nExpect: 100-continue\nContent-Length: 2\n\n";
         Assert.Equal("HTTP/1.1 100 Continue\r\n\r\n", bed.Send(Head));
         Assert.Equal("", bed.Send("v"));
         Assert.StartsWith("HTTP/1.1 200 ", bed.Send("1"), StringComparison.Ordinal);
@@ -319,7 +294,7 @@ public sealed class HttpSessionTests
     public void A_proxy_is_told_to_pass_on_each_piece(string request)
     {
         Assert.Contains(
-            "\r\nX-Accel-Buffering: no\r\n", new HttpFixture().Send(request + " HTTP/1.1\nHost: web1\n\n"),
+            "\r\nX-Accel-Buffering: no\r\n", new HttpFixture().Send(request + " HTTP/1.1\nHost: localhost\n\n"),
             StringComparison.Ordinal);
         Assert.Contains(
             "\r\nX-Accel-Buffering: no\r\n", new HttpFixture().Send(request + " HTTP/1.0\n\n"),
@@ -331,7 +306,7 @@ public sealed class HttpSessionTests
     {
         HttpFixture bed = new();
         bed.Put("a");
-        string head = bed.Send("POST /v1/query/load?timeout=3s&node=a&tag=role=web&ack=true HTTP/1.1\nHost: web1\n\n");
+        string head = bed.Send("POST /v1/query/load?timeout=3s&node=a&tag=role=web&ack=true HTTP/1.1\nHost: localhost\n\n");
         Assert.EndsWith("\r\nTransfer-Encoding: chunked\r\n\r\n", head, StringComparison.Ordinal);
         Assert.Equal(["query load nil [a] [role=web] True 0 00:00:03"], bed.Agent.Calls);
 
@@ -467,11 +442,11 @@ public sealed class HttpSessionTests
     public void The_page_allows_only_its_own_script()
     {
         HttpFixture bed = new();
-        string first = bed.Send("GET / HTTP/1.1\nHost: web1\n\n");
+        string first = bed.Send("GET / HTTP/1.1\nHost: localhost\n\n");
         string nonce = first.Split("script-src 'nonce-")[1].Split('\'')[0];
         Assert.Contains($"<script nonce=\"{nonce}\">", first, StringComparison.Ordinal);
         Assert.Contains($"<style nonce=\"{nonce}\">", first, StringComparison.Ordinal);
         Assert.DoesNotContain("NONCE", first, StringComparison.Ordinal);
-        Assert.DoesNotContain(nonce, bed.Send("GET / HTTP/1.1\nHost: web1\n\n"), StringComparison.Ordinal);
+        Assert.DoesNotContain(nonce, bed.Send("GET / HTTP/1.1\nHost: localhost\n\n"), StringComparison.Ordinal);
     }
 }

@@ -97,7 +97,7 @@ public sealed class HttpWaitTests
     public void A_client_that_may_be_gone_is_probed_before_the_answer()
     {
         HttpFixture bed = new();
-        bed.Send("POST /v1/event/a?wait=5m HTTP/1.1\nHost: web1\n\n");
+        bed.Send("POST /v1/event/a?wait=5m HTTP/1.1\nHost: localhost\n\n");
 
         Assert.True(bed.Session.EndInput());
         bed.Pass(TimeSpan.FromSeconds(1));

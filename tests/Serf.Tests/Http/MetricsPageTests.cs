@@ -162,7 +162,7 @@ public sealed class MetricsPageTests
         Action<OwnAlarms>? answer = null;
         _bed.Agent.OnFindOwnAlarms = found => answer = found;
 
-        Assert.Empty(_bed.Send("GET /metrics HTTP/1.1\nHost: web1\n\n"));
+        Assert.Empty(_bed.Send("GET /metrics HTTP/1.1\nHost: localhost\n\n"));
         answer!(new() { Rollouts = new() { Lacking = ["app"] } });
 
         Assert.Contains("\nserf_kept_missing{name=\"app\"} 1\n", _bed.Take(), StringComparison.Ordinal);

@@ -53,7 +53,7 @@ public sealed class ReadOnlyRouteTests
     [Fact]
     public void The_event_stream_tells_the_dashboard_whether_it_may_control_the_agent()
     {
-        string withoutControl = new HttpFixture().Send("GET /v1/events HTTP/1.1\nHost: web1\n\n");
+        string withoutControl = new HttpFixture().Send("GET /v1/events HTTP/1.1\nHost: localhost\n\n");
 
         Assert.Contains("\r\nSerf-Control: true\r\n", Ask("GET /v1/events", Writer).Answer, StringComparison.Ordinal);
         Assert.DoesNotContain("Serf-Control", Ask("GET /v1/events", Reader).Answer, StringComparison.Ordinal);
@@ -72,7 +72,7 @@ public sealed class ReadOnlyRouteTests
         bool hasId = line.Contains("/events/", StringComparison.Ordinal) || line.Contains("/jobs/", StringComparison.Ordinal);
         string name = hasId ? userEvent.Id.ToString() : "web1";
         line += line == "GET /v1/targets" ? "?port=80" : "";
-        string answer = bed.Send($"{line.Replace("*", name, StringComparison.Ordinal)} HTTP/1.1\nHost: web1\n{token}\n");
+        string answer = bed.Send($"{line.Replace("*", name, StringComparison.Ordinal)} HTTP/1.1\nHost: localhost\n{token}\n");
         return (answer, bed.Agent.Calls.Count);
     }
 }

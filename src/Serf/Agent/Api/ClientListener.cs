@@ -93,9 +93,11 @@ internal sealed class ClientListener
         return $"unix:pid={process},uid={user}";
     }
 
-    /// <summary>Whether the client has come through a socket file, or from a loopback address.</summary>
+    /// <summary>Whether the client has come through a socket file, or both ends are loopback addresses.</summary>
+    /// <remarks>The proxy of a service mesh passes remote clients from 127.0.0.6 to the host's own address.</remarks>
     public static bool IsLocal(Socket client) => client.AddressFamily == AddressFamily.Unix
-        || AgentNetwork.IsLoopback(SocketText.Address(client.RemoteEndPoint).Canonical());
+        || (AgentNetwork.IsLoopback(SocketText.Address(client.RemoteEndPoint).Canonical())
+            && AgentNetwork.IsLoopback(SocketText.Address(client.LocalEndPoint).Canonical()));
 
     private static void Check(string address, out UnixEndPoint? endPoint, out NodeAddress bind)
     {

@@ -289,17 +289,6 @@ internal sealed class SettingReview(AgentConfig config, bool isForVariables = fa
             Warn(Settings.HttpAddress, $"'rpc_addr' and 'http_addr' both use {address}");
         }
 
-        foreach (string name in config.Get(Settings.HttpHosts))
-        {
-            if (!JoinAddress.IsName(name))
-            {
-                Warn(
-                    Settings.HttpHosts,
-                    $"{GoText.Quote(name)} is not a host name: omit the scheme and port",
-                    name);
-            }
-        }
-
         string bind = config.Get(Settings.Bind);
         bool hasPort = HostPort.Split(bind, out string host, out string port) is null;
         host = hasPort ? host : bind;

@@ -255,9 +255,7 @@ internal static class Settings
     public static readonly ListSetting HttpHosts = new("http_hosts", Commands)
     {
         Flag = "http-host=NAME",
-        Help = "Extra host name to accept over HTTP. Requests for an IP address, `localhost` or the node "
-            + "name are always accepted. Other names are rejected, so that web pages on other sites "
-            + "cannot use them to reach the port (DNS rebinding).",
+        Help = "Has no effect, because the HTTP port answers under any name. Release 2.0 needs it after a rollback.",
     };
 
     public static readonly NumberSetting Protocol = new("protocol", Node)
