@@ -31,6 +31,8 @@ internal static class RpcNames
     public const string InvalidToken = "Invalid authentication token";
     public const string ReadOnlyToken = "Permission denied: the token is read-only";
     public const string RequestTooLarge = "Request too large or too deeply nested";
+    public const string RequestStalled = "the request has stalled while others wait for its memory";
+    public const string TooManyClients = "the agent has too many clients: close some connections, or try again later";
     public const string InvalidFilter = "Invalid event filter";
     public const string RespondFailed = "failed to respond to key query: ";
     public const string ReservedQueryName = "Queries cannot contain the '_serf_' prefix";

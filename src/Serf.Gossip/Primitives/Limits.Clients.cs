@@ -6,6 +6,9 @@ internal static partial class Limits
     /// <summary>One RPC request, header and body.</summary>
     public const int RpcRequestSizeMax = 1 << 20;
 
+    /// <summary>The large requests that are in memory at the same time, of RPC and HTTP together.</summary>
+    public const int RequestTotalSizeMax = 8 * RpcRequestSizeMax;
+
     /// <summary>
     /// Addresses, tags or names in one RPC request: above what fits into a node's metadata or a sane join.
     /// </summary>

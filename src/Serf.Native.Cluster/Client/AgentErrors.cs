@@ -21,6 +21,7 @@ internal static class AgentErrors
         "" => reply,
         RpcNames.AuthenticationRequired or RpcNames.InvalidToken or RpcNames.ReadOnlyToken =>
             throw Refused(ClusterError.WrongToken, reply),
+        RpcNames.TooManyClients => throw Refused(ClusterError.AgentUnreachable, reply),
         _ when Is(reply, RpcErrorKind.MissingFeature) => throw Refused(ClusterError.Unsupported, reply),
         _ when Is(reply, RpcErrorKind.RefusedByAll) || Is(reply, RpcErrorKind.WrongClock) =>
             throw ClusterErrors.RefusedByAll(reply.Error),

@@ -249,7 +249,7 @@ internal sealed class SerfAgent
             return;
         }
 
-        HttpServer server = HttpServer.Open(_options, _api, _rpc!.Guard, _host.Recorder.Past, metrics, _mailbox);
+        HttpServer server = HttpServer.Open(_options, _api, _rpc!, _host.Recorder.Past, metrics, _mailbox);
         _loop.Post(_ =>
         {
             _loop.Add(server);

@@ -2,6 +2,7 @@ using System;
 using Serf.Http.Endpoints;
 using Serf.Linux.Interop;
 using Serf.Primitives;
+using Serf.Rpc.Server;
 
 namespace Serf.Http;
 
@@ -20,9 +21,6 @@ internal sealed class HttpRoom(int connectionCount)
     /// <summary>A body up to this size needs no turn. So many bytes are read at a time without one.</summary>
     public const int SmallBodySizeMax = 8 * 1024;
 
-    /// <summary>The larger bodies that are in memory at the same time.</summary>
-    public const int BodyTotalSizeMax = 8 * HttpHead.BodySizeMax;
-
     /// <summary>Requests that follow the runs of an event. The node's other watches stay free for deploys.</summary>
     public const int WaitCountMax = Limits.RunWatchCountMax * 3 / 4;
 
@@ -31,16 +29,18 @@ internal sealed class HttpRoom(int connectionCount)
     /// <summary>No more connections stay open for long. The rest is for short requests, like health checks.</summary>
     public int LastingCountMax => connectionCount * 3 / 4;
 
-    public HttpAllowance Bodies { get; } = new(BodyTotalSizeMax);
+    /// <summary>The memory for the larger bodies, which the RPC port uses too.</summary>
+    public Allowance Bodies { get; init; } = new(Limits.RequestTotalSizeMax);
 
-    public HttpAllowance Waits { get; } = new(WaitCountMax);
+    public Allowance Waits { get; } = new(WaitCountMax);
 
     public bool HasTooManyWaits => Waits.QueuedCount > LastingCountMax - WaitCountMax - EventFeeds.FeedCountMax;
 
     /// <summary>Connections get half of the descriptors, whose usual limit of 1,024 is raised for that.</summary>
-    public static HttpRoom OfThisProcess()
+    public static HttpRoom OfThisProcess(Allowance bodies)
     {
         Libc.RaiseDescriptorLimit(2 * ConnectionCountMax);
-        return new((int)Math.Clamp((Libc.DescriptorLimit() ?? 0) / 2, ConnectionCountMin, ConnectionCountMax));
+        int count = (int)Math.Clamp((Libc.DescriptorLimit() ?? 0) / 2, ConnectionCountMin, ConnectionCountMax);
+        return new(count) { Bodies = bodies };
     }
 }

@@ -1,5 +1,6 @@
 using System;
 using Serf.Agent.Api;
+using Serf.Agent.Api.Rpc;
 using Serf.Agent.Configuration;
 using Serf.Agent.Telemetry;
 using Serf.Host;
@@ -32,13 +33,11 @@ internal sealed class HttpServer(
 
     protected override TimeSpan SweepInterval => TimeSpan.FromSeconds(1);
 
-    protected override bool QueuesClients => true;
-
     /// <summary>Creates the HTTP port from the settings.</summary>
-    /// <param name="guard">The guard of the RPC port, which may have the same token.</param>
+    /// <param name="rpc">It may have the same token, and shares the memory for requests.</param>
     /// <exception cref="SerfException">The port cannot be opened.</exception>
     public static HttpServer Open(
-        AgentOptions options, IClientAgent agent, TokenGuard guard, IPastEvents past, AgentMetrics metrics,
+        AgentOptions options, IClientAgent agent, RpcServer rpc, IPastEvents past, AgentMetrics metrics,
         NodeMailbox mailbox)
     {
         string address = options.Get(Settings.HttpAddress);
@@ -61,7 +60,7 @@ internal sealed class HttpServer(
         RunTotals runs = new();
         MetricsPage page = new(agent, node, metrics, runs);
         HttpRoute[] routes = HttpRoutes.All(agent, gate, feeds, page, new SystemEntropy());
-        HttpRouter site = new(agent, gate, guard, routes) { Room = HttpRoom.OfThisProcess() };
+        HttpRouter site = new(agent, gate, rpc.Guard, routes) { Room = HttpRoom.OfThisProcess(rpc.Bodies) };
         return new HttpServer(listener, site, feeds, runs, agent.Log, mailbox)
         {
             ConnectionCountMax = site.Room.ConnectionCount,

@@ -1,13 +1,14 @@
 using System;
 using Serf.Primitives;
+using Serf.Rpc.Server;
 
 namespace Serf.Http;
 
 /// <summary>What the current request of one connection has of the <see cref="HttpRoom"/>, or waits for.</summary>
 internal sealed class HttpTurn(HttpRoom room)
 {
-    private HttpAllowance.Share? _wait;
-    private HttpAllowance.Share? _body;
+    private Allowance.Share? _wait;
+    private Allowance.Share? _body;
     private Instant _waitEnd;
 
     /// <summary>The request must not be read or answered yet.</summary>

@@ -4,6 +4,7 @@ using System.Linq;
 using System.Text;
 using Serf.Core.Tests.Rpc;
 using Serf.Http;
+using Serf.Primitives;
 using Xunit;
 
 namespace Serf.Tests.Http;
@@ -20,7 +21,7 @@ public sealed class HttpRoomTests
     [Fact]
     public void A_large_body_waits_for_memory_without_timing_out_while_small_ones_pass()
     {
-        List<Client> uploads = Open(Large, HttpRoom.BodyTotalSizeMax / HttpHead.BodySizeMax);
+        List<Client> uploads = Open(Large, Limits.RequestTotalSizeMax / HttpHead.BodySizeMax);
         Client late = Open(Large, 1)[0];
         Assert.All(uploads, upload => Assert.True(upload.Session.WantsInput));
         Assert.False(late.Session.WantsInput);
@@ -40,7 +41,7 @@ public sealed class HttpRoomTests
     [InlineData("OPTIONS /v1/event/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1048576\r\n\r\n")]
     public void A_large_body_that_no_route_uses_is_refused_and_takes_no_memory(string request)
     {
-        List<Client> others = Open(request, 2 * HttpRoom.BodyTotalSizeMax / HttpHead.BodySizeMax);
+        List<Client> others = Open(request, 2 * Limits.RequestTotalSizeMax / HttpHead.BodySizeMax);
 
         Assert.All(others, static other => Assert.Matches("(?s)^HTTP/1.1 400 .*takes no body", other.Answer));
         Assert.True(Open(Large, 1)[0].Session.WantsInput);

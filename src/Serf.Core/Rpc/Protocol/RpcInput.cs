@@ -7,6 +7,9 @@ namespace Serf.Rpc.Protocol;
 /// <summary>Splits the bytes of a connection into MessagePack objects. No byte is scanned twice.</summary>
 internal sealed class RpcInput : IDisposable
 {
+    // A connection may stay open for long after one large object.
+    private const int KeptCapacityMax = 64 * 1024;
+
     private readonly ByteBuffer _bytes = new();
     private MsgpackScanner _scanner;
 
@@ -46,6 +49,13 @@ internal sealed class RpcInput : IDisposable
     public void Forget()
     {
         _bytes.Consume(_start);
+        if (_start > 0 && _bytes.Capacity > KeptCapacityMax && _bytes.Length <= KeptCapacityMax / 2)
+        {
+            byte[] rest = [.. _bytes.Written];
+            _bytes.Dispose();
+            _bytes.Write(rest);
+        }
+
         _start = 0;
     }
 

@@ -90,13 +90,19 @@ internal sealed partial class RpcSession : RpcConnection, IClientSession
     }
 
     /// <summary>
-    /// False while a command is running, while a token waits for its check, and while the client is not
-    /// reading its answers. The connection need not be read meanwhile. When the value is true again,
+    /// False while a command is running, while a token waits for its check or a request for memory, and while the
+    /// client is not reading its answers. The connection need not be read meanwhile. When the value is true again,
     /// <see cref="Receive"/> without bytes continues with commands that came in before. After a leave the
     /// value stays false, because the agent is shutting down.
     /// </summary>
-    public bool WantsInput =>
-        !IsClosed && !_isLeft && !_isRunning && !_awaitsEvents && NextDeadline == Instant.Never && _output.HasRoom;
+    public bool WantsInput => !IsClosed && !_isLeft && !_isRunning && !_awaitsEvents && NextDeadline == Instant.Never
+        && _output.HasRoom && Turn is not { IsQueued: true };
+
+    /// <summary>Null if the clients are a part of this process, whose memory needs no limit.</summary>
+    public RpcTurn? Turn { get; init; }
+
+    /// <summary>The port has too many clients. The answer to the first request says so, and is the last.</summary>
+    public bool IsRefused { get; init; }
 
     /// <summary>The client waits for results or for the history.</summary>
     public bool AwaitsRecords => _recordStreams.Count > 0;
@@ -120,6 +126,9 @@ internal sealed partial class RpcSession : RpcConnection, IClientSession
 
     private ClientAccess Access => _agent.AuthKey.IsEmpty || IsForReload ? ClientAccess.Full : _granted;
 
+    private int RequestSizeMax =>
+        IsGreeted ? RpcCommands.RequestSizeMaxOf(_requestSize > 0 ? Command : null) : EarlyRequestSizeMax;
+
     public void Receive(ReadOnlySpan<byte> bytes, Instant now)
     {
         if (IsClosed)
@@ -137,9 +146,19 @@ internal sealed partial class RpcSession : RpcConnection, IClientSession
         }
     }
 
-    /// <summary>Checks the token whose check was delayed.</summary>
+    /// <summary>Ends a request that has stalled, and checks the token whose check was delayed.</summary>
     public void Advance(Instant now)
     {
+        if (Turn?.TryKeep(now) == false)
+        {
+            if (_isBodyNext && !_isRejected)
+            {
+                Reject(RpcNames.RequestStalled);
+            }
+
+            Fail("Failed to evaluate request: " + RpcNames.RequestStalled);
+        }
+
         if (IsClosed || now < NextDeadline)
         {
             return;
@@ -164,6 +183,7 @@ internal sealed partial class RpcSession : RpcConnection, IClientSession
         _heldToken = default;
         NextDeadline = Instant.Never;
         DetachAll();
+        Turn?.Detach()?.Return();
         _input.Dispose();
     }
 
@@ -200,13 +220,17 @@ internal sealed partial class RpcSession : RpcConnection, IClientSession
         {
             _input.Forget();
         }
+
+        // A stranger must not hold the memory of others, and has a lower limit.
+        if (WantsInput && IsGreeted)
+        {
+            Turn?.RecordPart(_requestSize + _input.Length, RequestSizeMax, now);
+        }
     }
 
     private bool TryTakeObject(out ReadOnlySpan<byte> value)
     {
-        RpcCommand? command = IsGreeted && _requestSize > 0 ? Command : null;
-        int limit = IsGreeted ? RpcCommands.RequestSizeMaxOf(command) : EarlyRequestSizeMax;
-        ReadStatus status = _input.Take(limit - _requestSize, out value);
+        ReadStatus status = _input.Take(RequestSizeMax - _requestSize, out value);
         _requestSize += value.Length;
         if (status is not (ReadStatus.Ok or ReadStatus.NeedMore))
         {
@@ -227,6 +251,13 @@ internal sealed partial class RpcSession : RpcConnection, IClientSession
 
         _name = header.Command;
         Sequence = header.Sequence;
+        if (IsRefused)
+        {
+            Reply(RpcNames.TooManyClients);
+            End();
+            return;
+        }
+
         FindCommand();
         if (IsForReload && Command != RpcCommands.Handshake && Command != RpcCommands.Reload)
         {
@@ -303,8 +334,12 @@ internal sealed partial class RpcSession : RpcConnection, IClientSession
     private void TakeBody(ReadOnlySpan<byte> body)
     {
         _isBodyNext = false;
+        Turn?.RecordWhole(_requestSize);
         _requestSize = 0;
         ReadStatus status = _isRejected ? ReadStatus.Ok : _run!(_owner!, body);
+
+        // A command that answers later has detached the memory.
+        Turn?.Detach()?.Return();
         if (status != ReadStatus.Ok)
         {
             FailBody(status);
@@ -359,8 +394,11 @@ internal sealed partial class RpcSession : RpcConnection, IClientSession
     public override CallCompleted Begin(Action<string?, int>? reply = null)
     {
         _isRunning = true;
+        Allowance.Share? memory = Turn?.Detach();
         return (error, count, now) =>
         {
+            memory?.Return();
+
             // The client may have disconnected in the meantime.
             if (!IsClosed)
             {
@@ -408,8 +446,12 @@ internal sealed partial class RpcSession : RpcConnection, IClientSession
     {
         ReportUse();
         _agent.Log.Write(LogLevel.Err, "agent.ipc: " + reason);
+        End();
+    }
 
-        // The line may have gone to this client's own monitor, which may have ended the session.
+    private void End()
+    {
+        // A log line may have gone to this client's own monitor, which may have ended the session.
         if (!IsClosed)
         {
             Closed();

@@ -31,10 +31,11 @@ internal sealed class ClientConnection : IRpcOutput, IStreamOwner
     private bool _closed;
 
     /// <param name="socket">Accepted. The connection owns it.</param>
-    public ClientConnection(ClientServer server, Socket socket, Instant now)
+    public ClientConnection(ClientServer server, Socket socket, bool isRefused, Instant now)
     {
         _server = server;
         AcceptedAt = now;
+        IsRefused = isRefused;
         _driver = StreamDriver.Adopt(socket, this, server.Mailbox, server.Pending);
         ClientText = ClientListener.Describe(socket);
         IsLocal = ClientListener.IsLocal(socket);
@@ -42,6 +43,9 @@ internal sealed class ClientConnection : IRpcOutput, IStreamOwner
     }
 
     public Instant AcceptedAt { get; }
+
+    /// <summary>The port has too many clients.</summary>
+    public bool IsRefused { get; }
 
     public IClientSession Session { get; }
 

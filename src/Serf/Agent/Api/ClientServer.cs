@@ -94,8 +94,10 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
     /// <summary>Interval of <see cref="IClientSession.Advance"/> for all clients; zero for never.</summary>
     protected virtual TimeSpan SweepInterval => TimeSpan.Zero;
 
-    /// <summary>A client for which there is no room waits in the kernel's queue, and is not refused.</summary>
-    protected virtual bool QueuesClients => false;
+    /// <summary>
+    /// Clients without room that are accepted at the same time, only to be told so. Others wait in the kernel's queue.
+    /// </summary>
+    protected virtual int RefusalCountMax => 0;
 
     /// <summary>Starts to accept clients.</summary>
     public void Start() => _acceptLoop.Start();
@@ -149,6 +151,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
             }
         }
 
+        ScheduleSweep(now);
         _closing.Advance(now);
         if (_stopped && _connections.Count + _closing.Count == 0)
         {
@@ -158,7 +161,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
 
     bool IAcceptOwner.WantsConnection(Instant now)
     {
-        if (!QueuesClients || FindsRoom(now))
+        if (FindsRoom(ConnectionCountMax + RefusalCountMax, now))
         {
             return true;
         }
@@ -173,23 +176,18 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
 
     void IAcceptOwner.Accepted(Socket socket, Instant now)
     {
-        if (!FindsRoom(now))
+        bool isRefused = !FindsRoom(ConnectionCountMax, now);
+        if (isRefused)
         {
             _log.Write(
                 LogLevel.Warn,
                 LogPrefix + "Too many clients, refused: " + ClientListener.Describe(socket));
-            socket.Dispose();
-            return;
         }
 
-        ClientConnection connection = new(this, socket, now);
+        ClientConnection connection = new(this, socket, isRefused, now);
         _connections.Add(connection);
         Accepted(connection);
         connection.Start();
-        if (_sweepAt == Instant.Never && SweepInterval > TimeSpan.Zero)
-        {
-            _sweepAt = now + SweepInterval;
-        }
     }
 
     void IAcceptOwner.AcceptFailed(string reason) =>
@@ -241,7 +239,16 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
             connection.Session.Advance(now);
         }
 
-        _sweepAt = _connections.Count == 0 ? Instant.Never : now + SweepInterval;
+        _sweepAt = Instant.Never;
+        ScheduleSweep(now);
+    }
+
+    private void ScheduleSweep(Instant now)
+    {
+        if (_sweepAt == Instant.Never && _connections.Count > 0 && SweepInterval > TimeSpan.Zero)
+        {
+            _sweepAt = now + SweepInterval;
+        }
     }
 
     private void SendUnsent(Instant now)
@@ -256,13 +263,14 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
         _unsent.Clear();
     }
 
-    private bool FindsRoom(Instant now) => HasRoom(now) || (TryMakeRoom(now) && HasRoom(now));
+    private bool FindsRoom(int countMax, Instant now) =>
+        HasRoom(countMax, now) || (TryMakeRoom(now) && HasRoom(countMax, now));
 
     // A closing connection counts, too, because it may still buffer answers for a slow client.
-    private bool HasRoom(Instant now)
+    private bool HasRoom(int countMax, Instant now)
     {
         _closing.Advance(now);
-        return _connections.Count + _closing.Count < ConnectionCountMax;
+        return _connections.Count + _closing.Count < countMax;
     }
 
     // Before a client is refused, the one that has been silent for the longest time loses its connection.

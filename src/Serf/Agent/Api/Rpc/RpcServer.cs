@@ -17,15 +17,25 @@ internal sealed class RpcServer(ClientListener listener, IClientAgent agent, Nod
     /// <summary>Slows down token guessing.</summary>
     public TokenGuard Guard { get; } = new();
 
+    /// <summary>The memory for large requests.</summary>
+    public Allowance Bodies { get; } = new(Limits.RequestTotalSizeMax);
+
     /// <inheritdoc cref="RpcSession.IsForReload"/>
     public bool IsForReload { get; init; }
 
     protected override string LogPrefix => "agent.ipc: ";
 
+    // A client that stalls in a large request does harm only while others wait for its memory.
+    protected override TimeSpan SweepInterval => TimeSpan.FromMilliseconds(Bodies.QueuedCount > 0 ? 100 : 0);
+
+    protected override int RefusalCountMax => 64;
+
     internal override IClientSession NewSession(ClientConnection connection, Instant now) =>
         new RpcSession(agent, connection, Guard)
         {
             IsForReload = IsForReload,
+            IsRefused = connection.IsRefused,
+            Turn = new RpcTurn(Bodies),
 
             // Health checks connect every few seconds, and would fill the log. So would each command of the
             // operator on a Unix socket. For TCP, the level is that of HashiCorp Serf.

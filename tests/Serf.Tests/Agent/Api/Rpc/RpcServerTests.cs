@@ -394,6 +394,10 @@ public sealed class RpcServerTests : IDisposable
         using Client third = Greeted(small);
         Assert.True(silent.IsClosed());
         using Client refused = new(small.Address);
+        ulong handshake = refused.Calls.Send(RpcCommands.Handshake, new(RpcNames.Version));
+        refused.Flush();
+        RpcResponse refusal = refused.Next();
+        Assert.Equal((handshake, RpcNames.TooManyClients), (refusal.Sequence, refusal.Error));
         Assert.True(refused.IsClosed());
         foreach (Client client in (Client[])[first, second, third])
         {

@@ -1,12 +1,13 @@
+using System;
 using System.Collections.Generic;
 
-namespace Serf.Http;
+namespace Serf.Rpc.Server;
 
 /// <summary>
 /// Something that requests need and that is scarce, such as memory. They get it in the order in which they have asked.
 /// Node thread only.
 /// </summary>
-internal sealed class HttpAllowance(int total)
+internal sealed class Allowance(int total)
 {
     private readonly LinkedList<Share> _queued = [];
     private int _free = total;
@@ -47,13 +48,22 @@ internal sealed class HttpAllowance(int total)
     }
 
     /// <summary>What one request has asked for.</summary>
-    internal sealed class Share(HttpAllowance allowance, int amount)
+    internal sealed class Share(Allowance allowance, int amount)
     {
-        public int Amount => amount;
+        public int Amount { get; private set; } = amount;
 
         public LinkedListNode<Share> Place => field ??= new(this);
 
         public bool IsGranted => Place.List is null;
+
+        /// <summary>Gives back what a granted request has turned out not to need.</summary>
+        public void Shrink(int needed)
+        {
+            int spare = Math.Max(Amount - needed, 0);
+            Amount -= spare;
+            allowance._free += spare;
+            allowance.Grant();
+        }
 
         /// <summary>Call this once, whether the share is granted or not.</summary>
         public void Return() => allowance.Return(this);
