@@ -178,6 +178,16 @@ public sealed class MessageTests : InviteTest
         Assert.Empty(WarningsOf(Home, $"-config-file={machine.Configuration}"));
     }
 
+    [Fact]
+    public void After_init_a_bare_agent_is_refused_with_the_command_that_starts_the_node()
+    {
+        Machine machine = Blank("web1", ".serf");
+        Machine.Succeed(machine.Init());
+
+        Machine.Fail(CliResult.Of(Binaries.Ours, Home, ["agent"]), $"serf agent -config-dir={machine.Folder}");
+        Machine.Fail(CliResult.Of(Binaries.Ours, Home, ["agent", "-check"]), $"serf agent -config-dir={machine.Folder}");
+    }
+
     [Theory]
     [InlineData("SERF_ENCRYPT_KEY", "")]
     [InlineData("SERF_AGENT_ENCRYPT_KEY", "\"\"")]
@@ -187,7 +197,8 @@ public sealed class MessageTests : InviteTest
         Dictionary<string, string> environment = Home;
         environment[name] = value;
 
-        Assert.Equal($"==> Warning: {name} is set but empty, so this agent is not encrypted\n", WarningsOf(environment));
+        Machine.Fail(CliResult.Of(Binaries.Ours, environment, ["agent", "-bind=127.0.0.1"]), $"{name} is set but empty");
+        Machine.Fail(CliResult.Of(Binaries.Ours, environment, ["agent", "-check"]), $"{name} is set but empty");
         Assert.Empty(WarningsOf(environment, $"-encrypt={Convert.ToBase64String(new byte[32])}"));
     }
 

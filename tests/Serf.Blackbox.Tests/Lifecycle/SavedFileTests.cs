@@ -11,21 +11,22 @@ namespace Serf.Blackbox.Lifecycle;
 public sealed class SavedFileTests : BlackboxTest
 {
     [Fact]
-    public void A_brace_too_early_is_an_error_of_a_check_and_the_first_line_of_a_start()
+    public void A_brace_that_cuts_off_the_key_is_an_error_of_a_check_and_of_a_start()
     {
         string config = Write(
             "c.json", $"{{\n  \"tags\": {{ \"role\": \"web\" }}}},\n  \"encrypt_key\": \"{Keys.First}\"\n}}\n");
 
         CliResult check = CliResult.Of(Binaries.Ours, "agent", "-check", "-bind=127.0.0.1", $"-config-file={config}");
-        Agent agent = Start("n1", $"-config-file={config}");
+        CliResult start = CliResult.Of(Binaries.Ours, "agent", "-bind=127.0.0.1", $"-config-file={config}");
 
         Assert.Equal(1, check.ExitCode);
         Assert.Contains(" after top-level value (line 2", check.Output, StringComparison.Ordinal);
         Assert.StartsWith(
             $"==> Warning: '{config}': the settings end on line 2: the rest is ignored, including encrypt_key\n",
-            agent.Process.Output,
+            start.Output,
             StringComparison.Ordinal);
-        Assert.Contains("  Encrypted: false\n", agent.Process.Output, StringComparison.Ordinal);
+        Assert.Equal(1, start.ExitCode);
+        Assert.Contains($"The key in '{config}' is skipped", start.Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
+using System.Threading;
 using Serf.Blackbox.Harness;
 using Xunit;
 
@@ -99,18 +100,43 @@ public sealed class AddressTests : BlackboxTest
     }
 
     [Fact]
-    public void A_host_with_a_public_address_alone_is_known_by_it_and_warned()
+    public void A_host_with_a_public_address_alone_starts_without_a_key_only_if_that_is_named()
     {
         Require.SplitNetwork();
         using SplitNetwork network = new();
         network.Ip(1, $"address flush dev {Cable}");
         network.Ip(1, $"address add 203.0.113.7/24 dev {Cable}");
         network.Ip(1, $"route add default dev {Cable}");
-        using SerfProcess agent = Start(network, "rented");
+        foreach (string flag in (string[])["-check", "-node=rented"])
+        {
+            CliResult refusal = network.TryRun(1, Binaries.Ours, "agent", flag);
+            Assert.Equal(1, refusal.ExitCode);
+            Assert.Contains("add -bind=203.0.113.7", refusal.Error, StringComparison.Ordinal);
+        }
+
+        using SerfProcess agent = Start(network, "rented", "-bind=203.0.113.7");
 
         agent.WaitForOutput("[WARN] memberlist: Binding to public address without encryption!");
 
         Assert.Contains("rented 203.0.113.7:7946 alive", Members(network), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_agent_without_a_key_does_not_follow_its_host_to_a_public_address()
+    {
+        Require.SplitNetwork();
+        using SplitNetwork network = new();
+        network.Ip(1, $"address flush dev {Cable}");
+        network.Ip(1, $"address add 10.9.8.7/24 dev {Cable}");
+        using SerfProcess agent = Start(network, "mover");
+        agent.WaitForOutput(Running);
+
+        network.Ip(1, $"address add 203.0.113.7/24 dev {Cable}");
+        network.Ip(1, $"address del 10.9.8.7/24 dev {Cable}");
+        Thread.Sleep(TimeSpan.FromSeconds(3));
+        network.Ip(1, $"address add 10.9.8.8/24 dev {Cable}");
+
+        agent.WaitForOutput("lost the address 10.9.8.7. Now advertising 10.9.8.8", _patience);
     }
 
     // The bridge has the only private address, and the original announces that one.
@@ -129,7 +155,7 @@ public sealed class AddressTests : BlackboxTest
         network.Ip(1, "address add 172.17.0.1/16 dev inner");
         network.Ip(1, "link set inner up");
 
-        using SerfProcess agent = Start(network, "rented");
+        using SerfProcess agent = Start(network, "rented", $"-encrypt={Keys.First}");
 
         agent.WaitForOutput(Running);
         Assert.Contains("rented 203.0.113.7:7946 alive", Members(network), StringComparison.Ordinal);

@@ -52,7 +52,9 @@ internal sealed class AgentAddress(
     {
         try
         {
-            return LinkTable.Addresses();
+            // An agent that would not start at an address does not move there either.
+            return LinkTable.Addresses().FindAll(
+                own => network.Interface.Length > 0 || !AgentNetwork.IsExposed(own.Address, isEncrypted));
         }
         catch (SerfException)
         {
@@ -143,7 +145,7 @@ internal sealed class AddressWatch(
         /// <summary>Whether the host has the address.</summary>
         bool IsHere(in NodeAddress address);
 
-        /// <summary>All addresses of the host.</summary>
+        /// <summary>The addresses of the host that the node may use.</summary>
         List<InterfaceAddress> List();
 
         /// <summary>Name of the interface of the default route; empty for none.</summary>

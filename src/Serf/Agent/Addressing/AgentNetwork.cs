@@ -103,6 +103,10 @@ internal sealed record AgentNetwork(NodeAddress Bind, NodeAddress Advertise, str
             : bound;
     }
 
+    /// <summary>Whether the operator has chosen the node's address, or its interface.</summary>
+    public static bool IsNamedIn(AgentConfig config) => config.Has(Settings.Advertise) || config.Has(Settings.Interface)
+        || BindAddress.Parse(config.Get(Settings.Bind), out NodeAddress bind) is not null || !bind.IsUnspecified;
+
     /// <summary>Whether anybody can reach the address and read the gossip.</summary>
     public static bool IsExposed(in NodeAddress advertised, bool hasKey) =>
         !hasKey && Interfaces.IsPublic(advertised);

@@ -1,6 +1,7 @@
 using System;
 using System.Text;
 using Serf.Agent.Configuration;
+using Serf.Agent.Keys;
 using Serf.Agent.Lifecycle;
 using Serf.Agent.Logging;
 using Serf.Cli;
@@ -186,7 +187,8 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
     private static int Check(AgentArguments arguments, CliContext context)
     {
         AgentOptions options = AgentSetup.Check(arguments, AgentMachine.Local);
-        AgentWarning[] warnings = [.. options.Warnings, .. StartWarnings.Of(arguments, options.Config, context)];
+        AgentWarning[] warnings = [.. options.Warnings, .. UnusedSetup.Review(arguments, options.Config, context)];
+        MissingKey.Refuse(options, AgentMachine.Local);
         foreach (AgentWarning warning in warnings)
         {
             context.Error.Write($"==> {warning.Line}\n");

@@ -106,6 +106,7 @@ internal sealed class AgentLifecycle(
         log.CopyTo(syslog);
         using AgentTelemetry telemetry = new(options, log, context.Error);
         AgentNetwork network = AgentNetwork.Resolve(options, wait);
+        MissingKey.Refuse(options, AgentMachine.Local);
         if (network.Notice is { } notice)
         {
             log.Console.Output(notice);
@@ -169,7 +170,7 @@ internal sealed class AgentLifecycle(
             log.Console.Warning(warning.Line);
         }
 
-        foreach (AgentWarning warning in StartWarnings.Of(arguments, options.Config, context))
+        foreach (AgentWarning warning in UnusedSetup.Review(arguments, options.Config, context))
         {
             context.Error.Write(log.Console.Format(LogLevel.Warn, warning.Line));
         }

@@ -37,8 +37,9 @@ internal sealed class SettingsCommand(FlagSet flags) : Command(flags)
           "reloadable" take effect immediately. All other settings need a restart.
         - A dot in a key means a nested object: `"mdns": { "interface": "eth0" }`.
         - The variable of a setting is `SERF_AGENT_` and its key in upper case, with `_`
-          for a dot. An empty variable is not set. If a variable turns a setting on,
-          false in a file or a flag does turn it off again.
+          for a dot. An empty variable is not set, but one for the gossip key stops an
+          agent that has no other key. If a variable turns a setting on, false in a file
+          or a flag does turn it off again.
         - To put a list or an object into a variable, write it in JSON, or separate its
           items with commas or line breaks: `SERF_AGENT_TAGS=role=web,zone=a`. Commas do
           not separate event handlers.

@@ -19,6 +19,9 @@ internal sealed class AgentConfig
 
     private readonly List<Setting> _turnedOff = [];
 
+    /// <summary>Whether a gossip key is given, in any way.</summary>
+    public bool HasKey => Array.Exists(AgentSecrets.Keys, Has);
+
     /// <summary>Whether the node looks for other nodes by itself.</summary>
     public bool FindsPeers => Has(Settings.StartJoin) || Has(Settings.RetryJoin) || Has(Settings.Discover);
 

@@ -16,6 +16,7 @@ using Serf.Formats.Text;
 using Serf.Hosts;
 using Serf.Jobs.Agent;
 using Serf.Linux.Interop;
+using Serf.Net.Addresses;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Setup.Agent;
@@ -68,6 +69,9 @@ internal sealed record AgentOptions
 
     /// <summary>Null unless the agent still has to get its keys with a join token.</summary>
     public TokenAdmission? Admission { get; private init; }
+
+    /// <summary>Null, or where the configuration has a gossip key that is not read, and why.</summary>
+    public string? SkippedKey { get; private init; }
 
     /// <summary>There is a <c>one:</c> handler.</summary>
     public bool TakesJobs =>
@@ -177,6 +181,7 @@ internal sealed record AgentOptions
         {
             return Complete(config, handlers, machine, warnings.Warnings) with
             {
+                SkippedKey = warnings.SkippedKey,
                 SignerListings = [.. listings, .. SignerListing.InheritedIn(config, listings)],
                 RemovedSigners = RemovedSigners.Load(config.Get(Settings.KeyringFile)),
             };
@@ -539,6 +544,7 @@ internal sealed record AgentMachine(Func<string> HostName, Func<string, bool> Ha
     public static AgentMachine Local { get; } = new(LocalHostName, Libc.HasInterface)
     {
         MayUseGroup = Libc.MayUseGroup,
+        DefaultAddress = static () => LocalAddresses.Choose().Interface.Address,
         Variable = Environment.GetEnvironmentVariable,
         DefaultStores = static () => DefaultStore.ParentOf(Environment.GetEnvironmentVariable),
         VariableNames = static () => HandlerEnvironment.EntriesOfThisProcess()
@@ -547,6 +553,9 @@ internal sealed record AgentMachine(Func<string> HostName, Func<string, bool> Ha
 
     /// <inheritdoc cref="Libc.MayUseGroup"/>
     public Func<uint, bool> MayUseGroup { get; init; } = static _ => true;
+
+    /// <summary>Returns the address that an agent advertises if none is configured, or none.</summary>
+    public Func<NodeAddress> DefaultAddress { get; init; } = static () => default;
 
     /// <summary>Returns the value of an environment variable, or null.</summary>
     public Func<string, string?> Variable { get; init; } = static _ => null;

@@ -15,6 +15,9 @@ internal static class AgentSecrets
     /// <summary>The variable with the gossip key in base64.</summary>
     public const string KeyVariable = "SERF_ENCRYPT_KEY";
 
+    /// <summary>The ways to give the gossip key.</summary>
+    public static Setting[] Keys { get; } = [Settings.EncryptKey, Settings.EncryptKeyFile, Settings.KeyringFile];
+
     /// <summary>Adds the secrets to the settings. A setting overrides a variable.</summary>
     /// <exception cref="SerfException">A file cannot be used, or a secret is given twice.</exception>
     public static void Fill(AgentConfig config, AgentMachine machine, List<AgentWarning> warnings)

@@ -137,6 +137,12 @@ internal sealed class ConfigDecoding(ConfigWarnings warnings)
                 string name = key.Length == 0 ? item.Name : $"{key}.{item.Name}";
                 warnings.Warn($"'{name}' is set twice{InFile($", on lines {earlier.Line} and {item.Line}")}"
                     + ": the last value is used");
+                if (earlier is { Kind: JsonKind.Text, Text.Length: > 0 } && key.Length == 0
+                    && Array.Exists(AgentSecrets.Keys, setting => setting.Key == name))
+                {
+                    warnings.SkippedKey ??=
+                        $"on line {earlier.Line} of '{warnings.Path}' is replaced on line {item.Line}";
+                }
             }
 
             members[item.Name] = item;
@@ -219,6 +225,9 @@ internal sealed class ConfigWarnings(bool isCheck = false)
 
     /// <summary>The variable that is being read; null until all files have been read.</summary>
     public string? Variable { get; set; }
+
+    /// <inheritdoc cref="AgentOptions.SkippedKey"/>
+    public string? SkippedKey { get; set; }
 
     /// <summary>In the order of their output.</summary>
     public List<AgentWarning> Warnings =>

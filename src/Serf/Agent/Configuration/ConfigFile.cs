@@ -14,7 +14,7 @@ namespace Serf.Agent.Configuration;
 /// <summary>Reads configuration files (docs/protocol/agent.md#configuration-files).</summary>
 internal static class ConfigFile
 {
-    /// <summary>Files of a configuration directory that are not loaded, but searched for signers.</summary>
+    /// <summary>Files of a configuration directory that are not loaded, but searched for signers and keys.</summary>
     private const int SkippedFileCountMax = 100;
 
     /// <summary>A larger file that is not loaded is not searched either.</summary>
@@ -77,6 +77,10 @@ internal static class ConfigFile
             warnings.Lose(
                 $"{extra}; the settings end on line {line}, and the agent ignores the rest{lost}",
                 $"the settings end on line {line}: the rest is ignored{lost}");
+            if (SkippedText.SetsKey(json[end..]))
+            {
+                warnings.SkippedKey ??= $"in '{warnings.Path}' is skipped, because the settings end on line {line}";
+            }
         }
     }
 
@@ -134,7 +138,7 @@ internal static class ConfigFile
             WarnOfUnread(path, names, warnings);
         }
 
-        WarnOfUnreadSigners(path, names, warnings);
+        SearchUnread(path, names, warnings);
         found.Sort(static (left, right) => ByteString.FromText(left).CompareTo(ByteString.FromText(right)));
         return found;
     }
@@ -157,8 +161,6 @@ internal static class ConfigFile
         }
     }
 
-    // Without the warning an agent could start without its key, because the name of the file has the wrong
-    // extension.
     private static void WarnOfUnread(string path, List<string> names, ConfigWarnings warnings)
     {
         warnings.Path = path;
@@ -178,9 +180,9 @@ internal static class ConfigFile
         }
     }
 
-    // A file that was renamed, as by a package upgrade, leaves its handlers unprotected. A backup next to the
-    // file itself does not.
-    private static void WarnOfUnreadSigners(string path, List<string> names, ConfigWarnings warnings)
+    // A file that was renamed, as by a package upgrade, leaves its handlers or its gossip unprotected. A backup
+    // next to the file itself does not.
+    private static void SearchUnread(string path, List<string> names, ConfigWarnings warnings)
     {
         warnings.Path = path;
         HashSet<string> all = [.. names];
@@ -190,7 +192,14 @@ internal static class ConfigFile
         skipped.Sort(StringComparer.Ordinal);
         foreach (string name in skipped[..Math.Min(skipped.Count, SkippedFileCountMax)])
         {
-            if (MentionsSigners(path + "/" + name))
+            ReadOnlySpan<byte> text = ReadSkipped(path + "/" + name);
+            if (SkippedText.SetsKey(text))
+            {
+                warnings.SkippedKey ??=
+                    $"in '{Clean(path + "/" + name)}' is skipped, because that name does not end in \".json\"";
+            }
+
+            if (text.IndexOf("\"signers\""u8) >= 0 || text.IndexOf("\"run_signers\""u8) >= 0)
             {
                 warnings.Warn(
                     $"the signers in {GoText.Quote(name)} are not in effect: "
@@ -199,18 +208,18 @@ internal static class ConfigFile
         }
     }
 
-    private static bool MentionsSigners(string path)
+    private static byte[] ReadSkipped(string path)
     {
         try
         {
             return Libc.TryStat(path, out FileStat stat) && stat.IsRegular
-                && TextFile.Read(path, "", SkippedFileSizeMax) is { } text
-                && (text.AsSpan().IndexOf("\"signers\""u8) >= 0 || text.AsSpan().IndexOf("\"run_signers\""u8) >= 0);
+                ? TextFile.Read(path, "", SkippedFileSizeMax)
+                : [];
         }
         catch (SerfException)
         {
             // Such as a key file that only another user may read.
-            return false;
+            return [];
         }
     }
 

@@ -21,7 +21,7 @@ internal static class ConfigVariables
     // Different ways to give one secret. A file or a flag with one of them overrides the variables of all.
     private static readonly Setting[][] _alternatives =
     [
-        [Settings.EncryptKey, Settings.EncryptKeyFile, Settings.KeyringFile],
+        AgentSecrets.Keys,
         [Settings.JoinToken, Settings.JoinTokenFile],
         [Settings.RpcAuth, Settings.RpcAuthFile],
         [Settings.RpcReadAuth, Settings.RpcReadAuthFile],

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.IO;
 using Serf.Agent.Commands;
 using Serf.Agent.Configuration;
+using Serf.Agent.Keys;
 using Serf.Agent.Lifecycle;
 using Serf.Cli;
 using Serf.Cli.Parsing;
@@ -34,7 +35,16 @@ internal static class ServiceConfig
             CheckRunningAgent(manager);
         }
 
-        return AgentSetup.Check(Arguments(unit, settings, isCheck: true), MachineWith(settings.Variables));
+        AgentMachine machine = MachineWith(settings.Variables);
+        AgentOptions options = AgentSetup.Check(Arguments(unit, settings, isCheck: true), machine);
+
+        // A service that does not run yet may still get its key from a setup.
+        if (manager.Property("MainPID") is not ("" or "0"))
+        {
+            MissingKey.Refuse(options, machine);
+        }
+
+        return options;
     }
 
     /// <summary>The settings of the machine's service from its files and flags, without checks.</summary>
