@@ -91,9 +91,9 @@ internal sealed class KeyIndex
         return found;
     }
 
-    /// <summary>Whether the job was cancelled or has expired.</summary>
-    public bool HasFreedKey(EventId id) =>
-        _freed.Contains((CompletionIndex.HashBitsOf(id), id.Time)) || _completions.WasDropped(id);
+    /// <summary>Whether the job was cancelled or has expired, and no run is known to have succeeded anyway.</summary>
+    public bool HasFreedKey(EventId id) => !_completions.HasSucceeded(id)
+        && (_freed.Contains((CompletionIndex.HashBitsOf(id), id.Time)) || _completions.WasDropped(id));
 
     public void AddOpen(Job job)
     {

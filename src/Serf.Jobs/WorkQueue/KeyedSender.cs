@@ -2,14 +2,24 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Events;
+using Serf.Cluster.History;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
 namespace Serf.Jobs.WorkQueue;
 
-/// <summary>Asks the workers of a queue about a job that has ended. The answer is true if none still runs it.</summary>
-internal delegate void RunSurvey(EventId id, ByteString queue, Action<bool, Instant> onAnswered, Instant now);
+/// <summary>What the workers say about a job that has ended.</summary>
+internal enum SurveyResult : byte
+{
+    /// <summary>None runs it, and none has succeeded.</summary>
+    Over,
+    MayRun,
+    Succeeded,
+}
+
+/// <summary>Asks the workers of a queue about a job that has ended.</summary>
+internal delegate void RunSurvey(EventId id, ByteString queue, Action<SurveyResult, Instant> onAnswered, Instant now);
 
 /// <summary>Sends a job with a key, unless a known job holds the key (<c>docs/protocol/queue.md#keys</c>).</summary>
 /// <param name="writer">Null without an event store.</param>
@@ -188,9 +198,17 @@ internal sealed class KeyedSender(
     {
         survey(dropped, queue, OnAnswered, now);
 
-        void OnAnswered(bool isOver, Instant at)
+        void OnAnswered(SurveyResult result, Instant at)
         {
-            if (!isOver)
+            // The worker's answer can overtake the completion, or this node has missed that.
+            if (result == SurveyResult.Succeeded)
+            {
+                table.End(new JobCompletion(dropped, JobOutcome.Ok, Node: 0, At: 0));
+                Decide(call with { Surveyed = dropped }, at);
+                return;
+            }
+
+            if (result == SurveyResult.MayRun)
             {
                 call.Refuse(JobRejections.OfBusyKey($"job {dropped} was cancelled, but a worker may still run it"));
                 return;

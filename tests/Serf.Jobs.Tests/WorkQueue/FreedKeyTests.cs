@@ -79,12 +79,18 @@ public sealed class FreedKeyTests
     }
 
     [Theory]
-    [InlineData("user:other=idle")]
-    [InlineData("user=listen")]
-    public void A_cancelled_job_keeps_its_key_while_it_runs(string furtherHandler)
+    [InlineData("user:other=idle", true)]
+    [InlineData("user:other=idle", false)]
+    [InlineData("user=listen", true)]
+    [InlineData("user=listen", false)]
+    public void A_cancelled_job_keeps_its_key_while_it_runs_and_if_it_succeeds(string furtherHandler, bool succeeds)
     {
         _mail.Worker.Handlers.Add(furtherHandler);
-        _mail.Program = static run => run.Duration = TimeSpan.FromSeconds(run.Handler == "work" ? 10 : 600);
+        _mail.Program = run =>
+        {
+            run.Duration = TimeSpan.FromSeconds(run.Handler == "work" ? 10 : 600);
+            run.Failure = succeeds ? null : SimRun.ExitFailure;
+        };
         _mail.Form();
         EventId first = _mail.Send(Order(0)).Receipt.Id;
         _mail.Run(1);
@@ -95,7 +101,35 @@ public sealed class FreedKeyTests
 
         Assert.Equal(EventRejectionKind.Overload, rejection?.Kind);
         Assert.Contains($"job {first} was cancelled", rejection!.Text, StringComparison.Ordinal);
-        Assert.False(_mail.Send(Order(0)).Receipt.IsRepeat);
+        Assert.Equal(succeeds, _mail.Send(Order(0)).Receipt.IsRepeat);
+    }
+
+    [Fact]
+    public void The_success_of_a_cancelled_job_holds_its_key_on_all_nodes_and_after_a_restart()
+    {
+        EventId first = CancelDuringRun();
+        _mail.Run(10);
+        AssertRepeatOf(first, Order(5), _mail.Worker);
+
+        Restart();
+
+        AssertRepeatOf(first, Order(5), _mail.Sender);
+        _mail.Run(10);
+        Assert.Single(_mail.Runs);
+    }
+
+    [Fact]
+    public void A_sender_that_has_missed_the_success_of_a_cancelled_job_learns_it_from_the_worker()
+    {
+        EventId first = CancelDuringRun();
+        _mail.Sender.Agent!.Kill(isPowerLost: false);
+        _mail.Run(120);
+        _mail.StartAll();
+        _mail.Run(10);
+
+        AssertRepeatOf(first, Order(5), _mail.Sender);
+        _mail.Run(10);
+        Assert.Single(_mail.Runs);
     }
 
     [Fact]
@@ -138,6 +172,16 @@ public sealed class FreedKeyTests
     }
 
     private EventOrder Order(int delay) => _mail.Order(delay) with { Key = ByteString.FromText("k"), Payload = [1] };
+
+    private EventId CancelDuringRun()
+    {
+        _mail.Program = static run => run.Duration = TimeSpan.FromSeconds(10);
+        _mail.Form();
+        EventId id = _mail.Send(Order(1)).Receipt.Id;
+        _mail.Run(3);
+        Cancel(id);
+        return id;
+    }
 
     private EventId SendFailing()
     {
