@@ -62,6 +62,9 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
 
     public int CountOpen(ByteString name) => 0;
 
+    public List<string> ServedNames(Instant now) =>
+        Queues.FindAll(static queue => queue.Workers.Count > 0).ConvertAll(static queue => queue.Name.ToString());
+
     public bool IsQueue(ByteString name) => Summarize(name, default)?.IsQueue == true;
 
     public bool HasEventHandler(ByteString name) => false;

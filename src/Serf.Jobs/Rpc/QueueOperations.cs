@@ -391,8 +391,7 @@ internal sealed class QueueOperations(IJobsHost agent, string client)
             return null;
         }
 
-        List<string> others = Jobs.Summarize(agent.Clock).FindAll(queue => queue.IsQueue && queue.Name != name)
-            .ConvertAll(static queue => queue.Name.ToString());
+        List<string> others = Jobs.ServedNames(agent.Clock);
         string text = $"{GoText.Quote(name.ToString())}, which has no worker yet"
             + (NearestName.Of(name.ToString(), others) is { } near ? $"; did you mean {GoText.Quote(near)}?" : "");
         agent.Log.Write(LogLevel.Warn, "agent: A job has created the queue " + text);

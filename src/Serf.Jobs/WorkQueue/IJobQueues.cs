@@ -44,6 +44,9 @@ internal interface IJobQueues
     /// <returns>Null if the name is no queue and has no unhandled events.</returns>
     QueueSummary? Summarize(ByteString name, Instant now);
 
+    /// <summary>The names of the queues that have a worker, in order; a cheap call.</summary>
+    List<string> ServedNames(Instant now);
+
     /// <summary>The waiting and running jobs of a name, without delayed ones; a cheap call.</summary>
     int CountOpen(ByteString name);
 

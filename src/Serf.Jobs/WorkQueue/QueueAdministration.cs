@@ -100,6 +100,13 @@ internal sealed class QueueAdministration(
         return IsShown(queue) ? Summarize(queue, OwnHello(now), now) : null;
     }
 
+    public List<string> ServedNames(Instant now) =>
+    [
+        .. peers.Others.Select(static peer => peer.Hello).OfType<JobHello>().Append(OwnHello(now))
+            .SelectMany(static hello => hello.Queues).Select(static worker => worker.Queue.Name.ToString())
+            .Distinct().Order(StringComparer.Ordinal),
+    ];
+
     public int CountOpen(ByteString name) => table.Find(name) is { } queue ? OpenCountOf(queue) : 0;
 
     public bool IsQueue(ByteString name) =>

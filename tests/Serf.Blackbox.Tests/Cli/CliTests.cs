@@ -134,7 +134,7 @@ public sealed class CliTests : BlackboxTest
     [InlineData(
         "Too many command line arguments. Only a name and payload must be specified.", "event", "a", "b", "c")]
     [InlineData("A node name must be specified to force leave.", "force-leave")]
-    [InlineData("A node name must be specified to force leave.", "force-leave", "a", "b")]
+    [InlineData("Only one node name can be specified. Run the command once for each node.", "force-leave", "a", "b")]
     [InlineData("At least one address to join must be specified.", "join")]
     [InlineData("flag provided but not defined: -bogus", "members", "-bogus")]
     [InlineData("flag needs an argument: -format", "members", "-format")]

@@ -64,6 +64,28 @@ public sealed class StrayWordTests : IDisposable
     }
 
     [Fact]
+    public void Tags_deletes_a_key_with_an_equals_sign_only_if_there_is_such_a_tag()
+    {
+        _server.Sections.Add(new("tags", Tags.From([new(ByteString.FromText("a=b"), ByteString.FromText("c"))])));
+
+        CliRun run = CliRun.Of(_server, ["tags", "-set", "x=y", "-delete", "role=web"]);
+
+        Assert.Equal(1, run.Status);
+        Assert.Contains("Write -delete=role\n", run.Output + run.Error, StringComparison.Ordinal);
+        Assert.Empty(_server.Calls.Except(["stats"]));
+        Assert.Equal(0, CliRun.Of(_server, ["tags", "-delete", "a=b"]).Status);
+    }
+
+    [Fact]
+    public void A_flag_that_has_taken_the_next_flag_as_its_value_is_named()
+    {
+        CliRun run = CliRun.Of(_server, ["members", "-name", "-status", "alive"]);
+
+        Assert.Equal(1, run.Status);
+        Assert.Contains("-name has taken -status as its value", run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Keys_refuses_force_without_a_rotation()
     {
         CliRun run = CliRun.Of(_server, ["keys", "-list", "-force"]);

@@ -131,6 +131,7 @@ internal static class HandlerHint
         ["members"] = MemberEvents,
         ["member-*"] = MemberEvents,
         ["event"] = "user",
+        ["retry"] = HandlerOptions.RetriesWord,
         ["all"] = "*",
         ["any"] = "*",
     };

@@ -47,8 +47,16 @@ internal sealed class TextSetting(string key, string topic)
     protected override void FromJson(JsonValue value, ConfigDecoding decoding) =>
         decoding.Config.Add(this, value.Text);
 
-    protected override string? Suggest(JsonValue value) =>
-        value.IsScalar && !IsSecret ? GoText.Quote(value.Text) : null;
+    protected override string? Suggest(JsonValue value)
+    {
+        // In quotes, the word would name a file or a directory.
+        if (IsPath && value.Kind == JsonKind.Bool)
+        {
+            return this == Settings.EventStore && value.Text == "false" ? GoText.Quote(AgentConfig.StoreOff) : null;
+        }
+
+        return value.IsScalar && !IsSecret ? GoText.Quote(value.Text) : null;
+    }
 
     protected override void Write(string value, JsonWriter json, bool showsSecrets) =>
         json.Text(IsSecret && !showsSecrets && value.Length > 0 ? SettingReview.Masked : value);

@@ -106,11 +106,14 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
         }
     }
 
-    /// <summary>Whether an agent holds this event store.</summary>
+    /// <summary>Whether an agent holds this event store, or a failing lock cannot rule that out.</summary>
     public static bool IsInUse(string path)
     {
-        int descriptor = Libc.OpenFile(Path.Join(path, LockFile), Libc.OpenReadOnly);
-        bool isLocked = descriptor >= 0 && Libc.Lock(descriptor) == Libc.ErrorTryAgain;
+        // NFS gives an exclusive lock only for a file that is open for writing.
+        string file = Path.Join(path, LockFile);
+        int descriptor = Libc.OpenFile(file, Libc.OpenReadWrite);
+        descriptor = descriptor >= 0 ? descriptor : Libc.OpenFile(file, Libc.OpenReadOnly);
+        bool isLocked = descriptor >= 0 && Libc.Lock(descriptor) != 0;
         Close(ref descriptor);
         return isLocked;
     }

@@ -44,7 +44,12 @@ internal sealed class ForceLeaveCommand(FlagSet flags) : ClientCommand(flags)
 
     protected override int Run(CliContext context)
     {
-        if (Flags.Arguments.Length != 1)
+        if (Flags.Arguments.Length > 1)
+        {
+            throw Misuse("Only one node name can be specified. Run the command once for each node.");
+        }
+
+        if (Flags.Arguments.Length == 0)
         {
             throw Misuse("A node name must be specified to force leave.");
         }

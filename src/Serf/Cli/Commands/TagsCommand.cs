@@ -49,17 +49,25 @@ internal sealed class TagsCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse("At least one of -set and -delete must be given");
         }
 
-        if (_delete.Value.Exists(static key => key.Contains('=', StringComparison.Ordinal)))
-        {
-            Hint.Write(context, "-delete takes only the key of a tag. With =VALUE, it names another tag");
-        }
-
         using RpcClient client = Connect(context, "Error setting tags: ");
         NameRemoteNode(context, client);
         RequireOwnNode(client, "change", _delete.IsSet ? ". If it is another key, repeat -delete for it" : "");
+        RefusePairs(client);
         client.Call(RpcCommands.Tags, new TagsRequest(
             Tags.From(ReadPairs(_set)), _delete.Value.ConvertAll(ByteString.FromText)));
         context.Output.Write("Successfully updated agent tags\n");
         return 0;
+    }
+
+    // A file or a client can give a tag such a key.
+    private void RefusePairs(RpcClient client)
+    {
+        foreach (string key in _delete.Value.FindAll(static key => key.Contains('=', StringComparison.Ordinal)))
+        {
+            if (client.Stat("tags", ByteString.FromText(key).Span) is null)
+            {
+                throw Misuse($"-delete takes only the key of a tag. Write -delete={ShellWord.Of(key.Split('=')[0])}");
+            }
+        }
     }
 }

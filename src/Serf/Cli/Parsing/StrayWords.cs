@@ -91,6 +91,13 @@ internal sealed class StrayWords(FlagSet flags, string[] words)
                 : $"{GoText.Quote(word.Split('=')[0] + value)} is not a flag. Write -{name}{value}";
         }
 
+        // An empty variable has left a flag without its value.
+        if (FlagWords is [.., string taker, ['-', ..] taken] && NameOf(taker) == LastFlag && SizeOfFlag(taker) == 2
+            && flags.Names.Contains(NameOf(taken)))
+        {
+            return $"-{LastFlag} has taken -{NameOf(taken)} as its value. Is a variable empty?";
+        }
+
         bool mayBeSecret = hidesWord || LastFlag.EndsWith("-auth", StringComparison.Ordinal);
         if (mayBeSecret || SecretMask.Text(word) != word)
         {

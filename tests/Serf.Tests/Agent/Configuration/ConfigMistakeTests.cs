@@ -268,6 +268,16 @@ public sealed class ConfigMistakeTests : IDisposable
     }
 
     [Fact]
+    public void The_hints_for_retry_and_for_a_store_that_is_false_can_be_followed()
+    {
+        Assert.Equal("Did you mean \"retries:3\"?", Refused("-event-handler=user:a,retry:3=cat").Hint);
+        Assert.Contains(
+            "did you mean \"off\"?",
+            RefusalOf("-config-file", Save("c.json", "{\"event_store\": false}")),
+            StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_value_of_a_flag_is_not_looked_for_in_a_file()
     {
         string path = Save("c.json", "{\"profile\":\"wan\"}");
