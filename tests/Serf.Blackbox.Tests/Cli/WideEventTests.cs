@@ -1,7 +1,7 @@
-using Serf.Blackbox.Tests.Harness;
+using Serf.Blackbox.Harness;
 using Xunit;
 
-namespace Serf.Blackbox.Tests.Cli;
+namespace Serf.Blackbox.Cli;
 
 public sealed class WideEventTests : BlackboxTest
 {
