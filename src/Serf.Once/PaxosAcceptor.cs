@@ -16,9 +16,9 @@ internal sealed class PaxosAcceptor(
     public void HandleBallot(BallotRequest request, ClusterMember from, IncomingCall? call, Instant now)
     {
         bool isSameSet = request.Stamp == store.Set?.Stamp;
-        bool isCurrent = isSameSet && gossip.Votes;
+        bool isCurrent = isSameSet && gossip.Votes && !gossip.IsYielding;
 
-        // A voter that still fetches its votes leaves a packet unanswered, but a call always needs an answer.
+        // A voter that cannot vote yet leaves a packet unanswered, but a call always needs an answer.
         bool staysSilent = isSameSet && store.Set!.Has(gossip.Self) && call is null;
         if (!isCurrent && !staysSilent)
         {

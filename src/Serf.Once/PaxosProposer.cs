@@ -278,6 +278,11 @@ internal sealed class PaxosProposer(
     // New nodes may make a set just before they meet their cluster. A member that has just come may bring its set.
     private bool MayBeReplaced(PaxosProposal call)
     {
+        if (call.Decided is null && gossip.IsYielding)
+        {
+            return true;
+        }
+
         if (call is not { Set: { } set, Decided: null } || !set.Has(gossip.Self) || gossip.IsEstablished(set))
         {
             return false;

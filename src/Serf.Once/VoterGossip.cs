@@ -30,6 +30,7 @@ internal sealed class VoterGossip(
 
     // Members that are asked for their status until they answer.
     private readonly List<(ByteString Name, Instant Since, int SendCount, Instant RepeatAt)> _statusRequests = [];
+    private readonly RivalLineage _rival = new();
     private Instant _sampleAt = Instant.Never;
     private Instant _foreignUntil = Instant.LongAgo;
 
@@ -62,8 +63,11 @@ internal sealed class VoterGossip(
         }
     }
 
-    public override Instant Deadline =>
-        Instant.Min(_sampleAt, Earliest(_statusRequests, static one => one.RepeatAt));
+    /// <summary>This node is about to give way to another lineage, which may have decided the same keys.</summary>
+    public bool IsYielding => _rival.IsPreferred;
+
+    public override Instant Deadline => Instant.Min(
+        Instant.Min(_sampleAt, _rival.Deadline), Earliest(_statusRequests, static one => one.RepeatAt));
 
     // The servers of a small cluster keep each other's IDs, because it may lack a live one for a free place.
     private bool IsSmall => store.Voters.Count <= SmallClusterSize;
@@ -122,7 +126,7 @@ internal sealed class VoterGossip(
     {
         peers.Record(from.Name, status, now);
         store.IsInherited |= store.Set is null && status.Has(VoterTraits.Inherited);
-        if (status.Set is { } set && IsPreferred(set, status.Age))
+        if (status.Set is { } set && Weigh(set, status.Age, from.Name, now))
         {
             RecordAge(set, status.Age, now);
             Adopt(set, isAnnounced: false, now);
@@ -130,6 +134,7 @@ internal sealed class VoterGossip(
         else if (store.Set is { } own && own.Lineage == status.Set?.Lineage)
         {
             RecordAge(own, status.Age, now);
+            _rival.ForgetHolder(from.Name);
         }
 
         if (IsLasting(from.Name) && IsSmall && from.Name.Length <= VoterBootstrap.WinnerSizeMax
@@ -157,6 +162,11 @@ internal sealed class VoterGossip(
         if (before?.Lineage != set.Lineage && store.Count > 0)
         {
             _foreignUntil = now + ForeignTime;
+        }
+
+        if (isOtherLineage)
+        {
+            _rival.Forget();
         }
 
         if (isAnnounced && set.Epoch == 1)
@@ -199,6 +209,11 @@ internal sealed class VoterGossip(
         {
             _sampleAt = now + (_interval / 2) + Node.Random.NextDelay(_interval);
             Ask(peers.Some(store.Set is null ? [] : peers.Live, 1), now);
+        }
+
+        if (_rival.TakeDueHolder(now) is { } holder)
+        {
+            Greet(holder, now);
         }
 
         _statusRequests.RemoveAll(one => IsSettled(one.Name, one.Since, one.SendCount));
@@ -274,13 +289,33 @@ internal sealed class VoterGossip(
         return age >= EstablishedMilliseconds;
     }
 
-    private bool IsPreferred(VoterSet other, int age)
+    /// <returns>Whether to adopt a member's set now.</returns>
+    private bool Weigh(VoterSet other, int age, ByteString holder, Instant now)
     {
         if (store.Set is not { } own || own.Lineage == other.Lineage)
         {
             return other.Supersedes(store.Set);
         }
 
+        // All nodes have the same order of lineages, so those that follow it never adopt each other's.
+        bool isPreferred = IsPreferred(other, age, own);
+        if (isPreferred && other.Supersedes(own))
+        {
+            return true;
+        }
+
+        // Only this node's view speaks against the order, and that may be incomplete, as just after a join.
+        if (_rival.Record(other.Lineage, holder, isPreferred, now))
+        {
+            Greet(holder, now);
+        }
+
+        return _rival.HasPrevailed(other.Lineage, now);
+    }
+
+    /// <summary>The order of <see cref="VoterSet.Supersedes"/>, except where that would lose keys or voters.</summary>
+    private bool IsPreferred(VoterSet other, int age, VoterSet own)
+    {
         // A machine from a cluster that is long gone must not take a working cluster's voters away.
         bool isOtherAlive = HasLiveMajority(other);
         bool isOwnAlive = HasLiveMajority(own);
