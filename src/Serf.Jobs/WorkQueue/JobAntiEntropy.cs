@@ -273,7 +273,7 @@ internal sealed class JobAntiEntropy(
             return;
         }
 
-        if (handover.ChooseSource(holders) is not { } source)
+        if (handover.ChooseSource(holders, now) is not { } source)
         {
             holders.ForEach(static peer => peer.CopyAttemptsLeft = 0);
             return;
@@ -339,7 +339,7 @@ internal sealed class JobAntiEntropy(
         DueAt = now + (_candidates.Exists(static peer => peer.HandsOver) ? default : _delay);
         if (transfer.CopiedHello is { } copied)
         {
-            handover!.RecordFetched();
+            handover!.RecordFetched(now);
 
             // A hello that has come meanwhile may tell of more.
             if (transfer.Peer.Hello?.Waiting == copied.Waiting)

@@ -18,9 +18,6 @@ internal sealed class WaitingEventHandover(
     NodeContext node, UserEventState eventState, JobTable table, StoreWriter writer, WorkerRegistry registry,
     JobClassifier classifier, UnhandledEvents unhandled, JobScanner scanner)
 {
-    // Summaries also differ while events arrive or expire, and for ever if the copies have no room.
-    private const int FruitlessCountMax = 3;
-
     // The latest request of each member that waits for the next read of the store. One read serves them all.
     private readonly List<Reader> _pending = [];
 
@@ -29,8 +26,9 @@ internal sealed class WaitingEventHandover(
     private Offer? _offer;
     private bool _isCollecting;
 
-    // The fetches that have brought no event, and whether the present one has.
-    private int _fruitlessCount;
+    private readonly FetchPause _pause = new();
+
+    // The present fetch has brought an event.
     private bool _hasGained;
 
     // This node's store has no earlier event, or does not know whether it waits.
@@ -45,9 +43,9 @@ internal sealed class WaitingEventHandover(
     private long Room => Math.Min(table.Room / 2, 16 * 1024 * 1024);
 
     /// <returns>One of the members that seem to have waiting events which this node lacks; null for none.</returns>
-    public QueuePeer? ChooseSource(List<QueuePeer> members)
+    public QueuePeer? ChooseSource(List<QueuePeer> members, Instant now)
     {
-        if (_fruitlessCount >= FruitlessCountMax)
+        if (now < _pause.Until)
         {
             return null;
         }
@@ -86,9 +84,9 @@ internal sealed class WaitingEventHandover(
     }
 
     /// <summary>The last piece has come from a member that <see cref="ChooseSource"/> has named.</summary>
-    public void RecordFetched()
+    public void RecordFetched(Instant now)
     {
-        _fruitlessCount += _hasGained ? 0 : 1;
+        _pause.Record(_hasGained, now);
         _hasGained = false;
     }
 
