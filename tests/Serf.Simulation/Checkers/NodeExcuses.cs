@@ -9,6 +9,7 @@ internal static class NodeExcuses
     public const string AskedLocally = "nodes asked in calm with the local profile";
     public const string Steps = "steps of key rotations";
     public const string WorldsWithForcedLeaves = "worlds with forced leaves";
+    public const string WorldsWithoutSeeds = "worlds without join addresses";
     public const string Comparisons = "comparisons at rest";
     public const string Arrivals = "events that reached a store";
     public const string Copies = "pairs of a store and an event";
@@ -38,6 +39,11 @@ internal static class NodeExcuses
     public static readonly Excuse JoinByHand = new(
         nameof(JoinByHand), "docs/commands.md", "the cluster stops counting it and trying to reconnect to it",
         WorldsWithForcedLeaves, 0.02);
+
+    /// <summary>New nodes were joined only to each other, and no node has an address in the other cluster.</summary>
+    public static readonly Excuse StrangersJoinedByHand = new(
+        nameof(StrangersJoinedByHand), "docs/operations.md",
+        "List two or three long-lived nodes in `retry_join`, the same on every node.", WorldsWithoutSeeds, 0.02);
 
     public static readonly Excuse SharedBucket = new(
         nameof(SharedBucket), "docs/protocol/gossip.md",

@@ -117,6 +117,7 @@ internal sealed partial class SimChaos
         List<SimHost> joined = [.. world.Hosts.OfType<SimHost>().Where(IsJoined)];
         if (joined.Find(host => ClusterOf(host) != ClusterOf(joined[0])) is { } stranger)
         {
+            world.Report.Excuses.Use(NodeExcuses.StrangersJoinedByHand);
             stranger.Join([new JoinTarget(joined[0].Address.ToString(), joined[0].Address, null)]);
             world.Schedule(_joinByHandPause, JoinStrangers);
         }

@@ -135,6 +135,7 @@ internal sealed partial class SimChaos(SimWorld world)
 
         if (!world.Options.Serf.HasSeeds)
         {
+            world.Report.Excuses.Count(NodeExcuses.WorldsWithoutSeeds);
             world.Schedule(_joinByHandPause, JoinStrangers);
         }
     }

@@ -2,6 +2,8 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Health;
+using Serf.Cluster.Members;
+using Serf.Deploys.Alarms;
 using Serf.Deploys.Turns;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
@@ -9,8 +11,8 @@ using Serf.Simulation.Agents;
 namespace Serf.Simulation.Kept;
 
 /// <summary>
-/// In a calm cluster, a kept name has an alarm exactly if it has not converged. That is judged by the
-/// processes that have run on the machines.
+/// In a calm cluster, a kept name has an alarm, and metrics that say so, exactly if it has not converged. That is judged
+/// by the processes that have run on the machines.
 /// </summary>
 internal sealed class AlarmChecker(SimCluster cluster, List<KeptWorkload> names)
 {
@@ -78,7 +80,20 @@ internal sealed class AlarmChecker(SimCluster cluster, List<KeptWorkload> names)
             }
         }
 
-        return null;
+        List<OwnRollouts> metrics = [.. cluster.Agents.Select(MetricsOf)];
+        bool isShown = metrics.Exists(one => one.Failed.Contains(name))
+            || (metrics.Exists(one => one.Lacking.Contains(name)) && !metrics.Exists(one => one.Running.Contains(name)));
+        bool mustShow = difference is not null || cluster.Agents.Any(agent => KnowsOnlyRefusedRecord(agent, name));
+        return isShown != mustShow ? $"{truth}, and the metrics say otherwise" : null;
+    }
+
+    private OwnRollouts MetricsOf(SimAgent agent)
+    {
+        List<MemberInfo> members = agent.Members();
+        OwnRolloutRules rules = new(
+            members.First(member => member.Name == agent.Host.Name), members, _summaries[$"{agent.Host.Name}"],
+            KeptSubject.StatusesOn(agent), ClaimsOf(agent), agent.Host.Serf.Deploys.MayHandle, agent.WallTime);
+        return rules.Apply(agent.Host.Serf.Deploys.Rollouts.Progress);
     }
 
     // Simulated agents do not gossip the tags of kept names, so their own survey would see none.

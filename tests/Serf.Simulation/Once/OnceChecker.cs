@@ -36,6 +36,12 @@ internal sealed class OnceChecker
         "The voters decide a retirement or removal too. Until a majority of them is up, the node keeps its place.",
         Examinations, 0.06);
 
+    /// <summary>Members have gone without a word before there was any set, so an operator removes them.</summary>
+    public static readonly Excuse OnceFirstSetHeldUp = new(
+        nameof(OnceFirstSetHeldUp), "docs/protocol/once.md",
+        "Once all have answered that they know no set, and miss no member that might, it makes the first set",
+        Examinations, 0.02);
+
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(250);
 
     // A machine that has seen a member for this long has learnt of its cluster, and has written that to its disk.

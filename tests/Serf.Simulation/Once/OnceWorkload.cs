@@ -119,8 +119,17 @@ internal sealed class OnceWorkload : Workload
             return;
         }
 
+        // Most clusters just have not needed a set so far.
+        _ = Call(agents[0], "first");
+        Cluster.Run(_timeout.TotalSeconds);
+        if (agents.Exists(static agent => agent.Votes!.Set is not null))
+        {
+            return;
+        }
+
         foreach (Machine gone in Cluster.Machines.FindAll(static one => one is { LifeCount: > 0, Agent: null }))
         {
+            Report.Excuses.UseFor(OnceChecker.OnceFirstSetHeldUp, this);
             agents[0].Host.ForceLeave(ByteString.FromText(gone.Name), prune: true);
         }
 
