@@ -255,11 +255,18 @@ internal sealed class SimWorld
 
         Exam.Begin();
         Instant begun = Now;
+        Instant end = begun + Options.ExamBound;
+        Report.Excuses.Count(NodeExcuses.Examinations);
         while (Exam.Remaining() is { } remaining)
         {
-            if (Now - begun > Options.ExamBound)
+            if (Now > end)
             {
-                return "not passed: " + remaining;
+                if (!Events.TryArrangeMeeting())
+                {
+                    return "not passed: " + remaining;
+                }
+
+                end = Now + TimeSpan.FromMinutes(1);
             }
 
             RunUntil(Now + _agreementInterval);

@@ -10,6 +10,7 @@ internal static class NodeExcuses
     public const string Steps = "steps of key rotations";
     public const string WorldsWithForcedLeaves = "worlds with forced leaves";
     public const string WorldsWithoutSeeds = "worlds without join addresses";
+    public const string Examinations = "final examinations";
     public const string Comparisons = "comparisons at rest";
     public const string Arrivals = "events that reached a store";
     public const string Copies = "pairs of a store and an event";
@@ -62,9 +63,19 @@ internal static class NodeExcuses
     public static readonly Excuse OutOfOrderAfterDrop = new(
         nameof(OutOfOrderAfterDrop), Handlers, "drops its oldest events", Arrivals, 0.002);
 
+    /// <summary>The store had dropped the event before its agent started, and the sender has made a copy.</summary>
+    public static readonly Excuse CopyOfForgottenEvent = new(
+        nameof(CopyOfForgottenEvent), "docs/protocol/events.md",
+        "the agent still knows its last 512 events, until it restarts. In doubt, it delivers the copy.", Arrivals,
+        0.00001);
+
     public static readonly Excuse MissingBeforeMeeting = new(
         nameof(MissingBeforeMeeting), Handlers, "A new node handles only the events that are sent after it joins",
         Copies, 0.4);
+
+    /// <summary>Most stores have dropped an event, and one that has it has not chosen the one that lacks it.</summary>
+    public static readonly Excuse MeetingArranged = new(
+        nameof(MeetingArranged), Handlers, "drops its oldest events", Examinations, 0.002);
 
     /// <summary>A store has dropped events of that time. Its world has no jobs, which give way first.</summary>
     public static readonly Excuse MissingBelowFloor = new(

@@ -36,6 +36,9 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
     private readonly Dictionary<int, SentEvent> _sent = [];
     private readonly Dictionary<object, NodeLog> _logs = new(ReferenceEqualityComparer.Instance);
 
+    /// <summary>The last finding of <see cref="Missing"/>, if most stores have dropped that event.</summary>
+    public (object Holder, object Node)? RareMiss { get; private set; }
+
     /// <summary>A node with a store sends an event. Its later ones have higher numbers.</summary>
     public void Send(int number, object sender, Instant now) =>
         _sent.Add(number, new SentEvent(sender, now, meetings.Joined()));
@@ -56,6 +59,7 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
     {
         NodeLog log = Of(node);
         log.Merging.Clear();
+        log.StartOfLife = start;
         if (isTailLost)
         {
             log.Cut((int)Math.Min(end, (ulong)log.Arrivals.Count));
@@ -183,6 +187,7 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
     /// <returns>An event that one store has, and owes to another one that lacks it; or null.</returns>
     public string? Missing(IReadOnlyList<(object Node, EventStore Store)> running, ExcuseTally used)
     {
+        RareMiss = null;
         Dictionary<int, List<(object Holder, ulong Time)>> copies = [];
         foreach ((object holder, EventStore store) in running)
         {
@@ -209,6 +214,7 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
                 if (shared.Find(copy => copy.Time >= Math.Max(FloorOf(copy.Holder), FloorOf(node)))
                     is ({ } holder, ulong time))
                 {
+                    RareMiss = 2 * running.Count(one => FloorOf(one.Node) > time) > running.Count ? (holder, node) : null;
                     return $"{holder} has event {number} of time {time}, and {node} has not, "
                         + $"although they have met at time {since[holder]}";
                 }
@@ -276,8 +282,14 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
         log.Arrivals.Add(arrival);
         if (!log.Numbers.Add(arrival.Number))
         {
-            ulong first = log.Arrivals.First(earlier => earlier.Number == arrival.Number).Time;
-            return $"event {arrival.Number} came twice, with the times {first} and {arrival.Time}";
+            StoredArrival first = log.Arrivals.First(earlier => earlier.Number == arrival.Number);
+            if (arrival.Time <= first.Time || first.Position >= log.StartOfLife)
+            {
+                return $"event {arrival.Number} came twice, with the times {first.Time} and {arrival.Time}";
+            }
+
+            excuses.Use(NodeExcuses.CopyOfForgottenEvent);
+            return null;
         }
 
         if (!isOrdered || !_sent.TryGetValue(arrival.Number, out SentEvent sent))
@@ -323,6 +335,9 @@ internal sealed class StoredEventChecker(bool isOrdered, StoreMeetings meetings,
     /// <summary>All that one node got in its lives.</summary>
     private sealed class NodeLog
     {
+        /// <summary>The store had dropped the events before this position when its agent last started.</summary>
+        public ulong StartOfLife { get; set; }
+
         // An event that was stored and not delivered before its file was damaged.
         public const int MissingNumber = int.MinValue;
 

@@ -27,6 +27,7 @@ internal sealed class SimEvents
     private readonly SimWorld _world;
     private readonly EventReachChecker _reach;
     private readonly StoredEventChecker _stored;
+    private readonly HashSet<(object Holder, object Node)> _arranged = [];
     private readonly StoreMeetings _meetings = new();
     private int _equalCount;
 
@@ -222,6 +223,24 @@ internal sealed class SimEvents
         }
 
         return missing;
+    }
+
+    /// <summary>
+    /// An event that most stores have dropped does not spread, so it waits until its holder happens to exchange states
+    /// with the node that lacks it. This makes them do so, once.
+    /// </summary>
+    /// <returns>False unless such an event is missing.</returns>
+    public bool TryArrangeMeeting()
+    {
+        if (_stored.RareMiss is not { } miss || !_arranged.Add(miss))
+        {
+            return false;
+        }
+
+        _world.Report.Excuses.UseFor(NodeExcuses.MeetingArranged, this);
+        NodeAddress address = HostOf(miss.Holder)!.Address;
+        HostOf(miss.Node)!.Join([new JoinTarget(address.ToString(), address, null)]);
+        return true;
     }
 
     private SimHost? HostOf(object store) => _world.Hosts.FirstOrDefault(one => one?.Store == store);
