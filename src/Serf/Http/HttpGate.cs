@@ -48,7 +48,9 @@ internal sealed class HttpGate(ByteString token)
 
         // A proxy may have replaced Host. A browser sends the dashboard's header only to the site of the page.
         bool isOwnSite = !head.Page.IsNil() || Ascii.EqualsIgnoreCase(head.Site, head.Host);
-        return isOwnSite && !head.Site.IsEmpty ? null : new HttpError(403, "pages of other sites may not use this port");
+        return isOwnSite && !head.Site.IsEmpty
+            ? null
+            : new HttpError(403, "pages of other sites may not use this port");
     }
 
     /// <summary>Who has sent a request, as long as it shows no token.</summary>

@@ -54,7 +54,8 @@ internal ref struct HttpHead
     }
 
     /// <summary>The host and port in <see cref="Origin"/>; empty if it has none.</summary>
-    public readonly ReadOnlySpan<byte> Site => Origin.IndexOf("://"u8) is > 0 and int end ? Origin[(end + 3)..] : default;
+    public readonly ReadOnlySpan<byte> Site =>
+        Origin.IndexOf("://"u8) is > 0 and int end ? Origin[(end + 3)..] : default;
 
     /// <summary>A header says that a proxy has passed the request on.</summary>
     public bool IsForwarded { get; private set; }

@@ -17,7 +17,8 @@ internal static class UnusedSetup
     public static List<AgentWarning> Review(AgentArguments arguments, AgentConfig config, CliContext context)
     {
         // Such a check starts no agent, and the files may be only a part of a node's configuration.
-        if (arguments is { IsCheck: true, ConfigPaths.Count: > 0 } && !arguments.ConfigPaths.Any(ConfigFile.IsDirectory))
+        if (arguments is { IsCheck: true, ConfigPaths.Count: > 0 }
+            && !arguments.ConfigPaths.Any(ConfigFile.IsDirectory))
         {
             return [];
         }
