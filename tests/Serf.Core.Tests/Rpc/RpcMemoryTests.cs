@@ -94,7 +94,7 @@ public sealed class RpcMemoryTests
     private Client[] Begin(int count, int payloadSize) => [.. Enumerable.Range(0, count).Select(_ =>
     {
         FakeOutput output = new();
-        RpcSession session = new(_agent, output, new TokenGuard()) { Turn = new RpcTurn(_bodies) };
+        RpcSession session = new(_agent, output, new TokenGuard()) { Memory = new RequestMemory(_bodies) };
         session.Receive(Request(RpcCommands.Handshake, 1, new HandshakeRequest(1)), _now);
         output.Units.Clear();
         EventRequest request = new(ByteString.FromText("big"), new byte[payloadSize], false);

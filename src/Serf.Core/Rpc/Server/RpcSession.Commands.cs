@@ -139,10 +139,10 @@ internal sealed partial class RpcSession
         bool isLate = false;
         bool holdsCommands = false;
         _isReplyDue = true;
-        Allowance.Share? memory = Turn?.Detach();
+        Allowance.Share? share = Memory?.Detach();
         _agent.UserEvent(request, error =>
         {
-            memory?.Return();
+            share?.Return();
 
             // A client of the original gets the original's header.
             bool isWarned = request.IsChecked && error is null && _agent.HoldsOnlyCopy;
@@ -227,10 +227,10 @@ internal sealed partial class RpcSession
         ulong sequence = Sequence;
         string? refusalBySome = request.IsChecked ? _agent.RefusalBySome(request) : null;
         HoldFiles(request.Target);
-        Allowance.Share? memory = Turn?.Detach();
+        Allowance.Share? share = Memory?.Detach();
         Publish(request, (receipt, rejection) =>
         {
-            memory?.Return();
+            share?.Return();
             _wasEventTooMany |= rejection is not null && (rejection.Kind == EventRejectionKind.Overload
                 || RpcErrors.KindOf(rejection.Text) == RpcErrorKind.Overload);
             string? warning = SendWarning.Of(rejection is null && _agent.HoldsOnlyCopy, refusalBySome, receipt.Warning);

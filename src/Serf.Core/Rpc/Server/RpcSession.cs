@@ -96,10 +96,10 @@ internal sealed partial class RpcSession : RpcConnection, IClientSession
     /// value stays false, because the agent is shutting down.
     /// </summary>
     public bool WantsInput => !IsClosed && !_isLeft && !_isRunning && !_awaitsEvents && NextDeadline == Instant.Never
-        && _output.HasRoom && Turn is not { IsQueued: true };
+        && _output.HasRoom && Memory is not { IsQueued: true };
 
     /// <summary>Null if the clients are a part of this process, whose memory needs no limit.</summary>
-    public RpcTurn? Turn { get; init; }
+    public RequestMemory? Memory { get; init; }
 
     /// <summary>The port has too many clients. The answer to the first request says so, and is the last.</summary>
     public bool IsRefused { get; init; }
@@ -149,7 +149,7 @@ internal sealed partial class RpcSession : RpcConnection, IClientSession
     /// <summary>Ends a request that has stalled, and checks the token whose check was delayed.</summary>
     public void Advance(Instant now)
     {
-        if (Turn?.TryKeep(now) == false)
+        if (Memory?.TryKeep(now) == false)
         {
             if (_isBodyNext && !_isRejected)
             {
@@ -183,7 +183,7 @@ internal sealed partial class RpcSession : RpcConnection, IClientSession
         _heldToken = default;
         NextDeadline = Instant.Never;
         DetachAll();
-        Turn?.Detach()?.Return();
+        Memory?.Detach()?.Return();
         _input.Dispose();
     }
 
@@ -224,7 +224,7 @@ internal sealed partial class RpcSession : RpcConnection, IClientSession
         // A stranger must not hold the memory of others, and has a lower limit.
         if (WantsInput && IsGreeted)
         {
-            Turn?.RecordPart(_requestSize + _input.Length, RequestSizeMax, now);
+            Memory?.RecordPart(_requestSize + _input.Length, RequestSizeMax, now);
         }
     }
 
@@ -334,12 +334,12 @@ internal sealed partial class RpcSession : RpcConnection, IClientSession
     private void TakeBody(ReadOnlySpan<byte> body)
     {
         _isBodyNext = false;
-        Turn?.RecordWhole(_requestSize);
+        Memory?.RecordWhole(_requestSize);
         _requestSize = 0;
         ReadStatus status = _isRejected ? ReadStatus.Ok : _run!(_owner!, body);
 
         // A command that answers later has detached the memory.
-        Turn?.Detach()?.Return();
+        Memory?.Detach()?.Return();
         if (status != ReadStatus.Ok)
         {
             FailBody(status);
@@ -394,10 +394,10 @@ internal sealed partial class RpcSession : RpcConnection, IClientSession
     public override CallCompleted Begin(Action<string?, int>? reply = null)
     {
         _isRunning = true;
-        Allowance.Share? memory = Turn?.Detach();
+        Allowance.Share? share = Memory?.Detach();
         return (error, count, now) =>
         {
-            memory?.Return();
+            share?.Return();
 
             // The client may have disconnected in the meantime.
             if (!IsClosed)

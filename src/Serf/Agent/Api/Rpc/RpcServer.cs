@@ -35,7 +35,7 @@ internal sealed class RpcServer(ClientListener listener, IClientAgent agent, Nod
         {
             IsForReload = IsForReload,
             IsRefused = connection.IsRefused,
-            Turn = new RpcTurn(Bodies),
+            Memory = new RequestMemory(Bodies),
 
             // Health checks connect every few seconds, and would fill the log. So would each command of the
             // operator on a Unix socket. For TCP, the level is that of HashiCorp Serf.

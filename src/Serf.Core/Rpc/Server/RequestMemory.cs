@@ -6,7 +6,7 @@ namespace Serf.Rpc.Server;
 /// <summary>
 /// The memory that the current request of one RPC connection has, or waits for (<c>docs/protocol/rpc.md#limits</c>).
 /// </summary>
-internal sealed class RpcTurn(Allowance bodies)
+internal sealed class RequestMemory(Allowance bodies)
 {
     /// <summary>A request up to this size needs no turn, so no plain event does.</summary>
     public const int SmallSizeMax = 16 * 1024;
