@@ -112,7 +112,8 @@ internal class ClientApi(AgentHost host) : IClientAgent
 
     void IClientAgent.UserEvent(EventRequest request, Action<string?> onCompleted)
     {
-        host.Log.Write(LogLevel.Debug, () => Describe(request));
+        string coalesced = request.Coalesce ? " Coalesced: true." : " Coalesced: false.";
+        LogRequest("user event", request.Name, coalesced, request.Payload);
         Send(request with { Trace = default }, (_, rejection) => onCompleted(rejection?.Text));
     }
 
@@ -202,8 +203,7 @@ internal class ClientApi(AgentHost host) : IClientAgent
 
     EventRejection? IClientAgent.Query(QueryParameters parameters, IQuerySink sink)
     {
-        host.Log.Write(LogLevel.Debug, () =>
-            $"agent: Requesting query send: {parameters.Name}. Payload: {GoText.Quote(parameters.Payload)}");
+        LogRequest("query", parameters.Name, "", parameters.Payload);
         EventRejection? rejection = _node.BeginQuery(parameters, sink, host.Now);
         if (rejection is not null)
         {
@@ -353,11 +353,13 @@ internal class ClientApi(AgentHost host) : IClientAgent
             });
         });
 
-    private static string Describe(EventRequest request)
+    // The log keeps its last lines unformatted, with all that they refer to. So none may refer to a large payload.
+    private void LogRequest(string kind, ByteString name, string detail, byte[]? payload)
     {
-        string coalesced = request.Coalesce ? "true" : "false";
-        return $"agent: Requesting user event send: {request.Name}. Coalesced: {coalesced}. "
-            + $"Payload: {GoText.Quote(request.Payload)}";
+        int size = payload?.Length ?? 0;
+        byte[]? shown = size <= Limits.UserEventSizeMax ? payload : null;
+        host.Log.Write(LogLevel.Debug, () => $"agent: Requesting {kind} send: {name}.{detail} Payload: "
+            + (size <= Limits.UserEventSizeMax ? GoText.Quote(shown) : $"{size} bytes"));
     }
 
     private static Tags Changed(Tags own, Tags set, IReadOnlyList<ByteString> delete)
