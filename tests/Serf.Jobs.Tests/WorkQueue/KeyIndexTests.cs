@@ -55,9 +55,12 @@ public sealed class KeyIndexTests
     public void Tombstones_alone_tell_a_freed_key_from_one_that_is_held(bool isBuiltFirst)
     {
         End(IdOf(1, 5));
-        End(IdOf(2, 6));
-        End(IdOf(3, 7));
+        End(IdOf(2, 6), JobOutcome.Skipped);
+        End(IdOf(3, 7), JobOutcome.Skipped);
         End(IdOf(3, 8));
+
+        // The run of the first job has succeeded after its cancel.
+        _table.FreeKey(IdOf(1, 5));
         _table.FreeKey(IdOf(2, 6));
         _table.FreeKey(IdOf(3, 7));
         JobTable copy = new(_table.Room);
@@ -90,5 +93,6 @@ public sealed class KeyIndexTests
 
     private EventId? Find(int key) => _table.Keys.Find(NameOf(key), payload: null);
 
-    private void End(EventId id) => _table.End(new JobCompletion(id, JobOutcome.Ok, Node: 1, At: 1));
+    private void End(EventId id, JobOutcome outcome = JobOutcome.Ok) =>
+        _table.End(new JobCompletion(id, outcome, Node: 1, At: 1));
 }
