@@ -22,17 +22,17 @@ public sealed class RpcMemoryTests
     {
         Client[] clients = Begin(10, 1_000_000);
         Array.ForEach(clients, client => client.Send(_now));
-        Assert.Equal(7, _agent.EventEnds.Count);
-        Assert.All(clients[7..], static client => Assert.Equal(ReadSize, client.SentSize));
+        Assert.Equal(8, _agent.EventEnds.Count);
+        Assert.All(clients[8..], static client => Assert.Equal(ReadSize, client.SentSize));
 
         // A small one needs no turn.
         Begin(1, 9000);
-        Assert.Equal(8, _agent.EventEnds.Count);
+        Assert.Equal(9, _agent.EventEnds.Count);
 
         _agent.EventEnds[0](null);
         Array.ForEach(clients, client => client.Send(_now));
-        Assert.Equal(9, _agent.EventEnds.Count);
-        Assert.Equal(ReadSize, clients[8].SentSize);
+        Assert.Equal(10, _agent.EventEnds.Count);
+        Assert.Equal(ReadSize, clients[9].SentSize);
     }
 
     [Fact]

@@ -259,11 +259,6 @@ internal sealed partial class RpcSession : RpcConnection, IClientSession
         }
 
         FindCommand();
-        if (IsForReload && Command != RpcCommands.Handshake && Command != RpcCommands.Reload)
-        {
-            Command = null;
-        }
-
         RpcCommand? command = Command;
         if (command != RpcCommands.Handshake && command != RpcCommands.Ready)
         {
@@ -322,6 +317,11 @@ internal sealed partial class RpcSession : RpcConnection, IClientSession
         {
             _owner = _extensions[index];
             (Command, _run) = _extensions[index].Table.GetValueOrDefault(_name);
+        }
+
+        if (IsForReload && Command != RpcCommands.Handshake && Command != RpcCommands.Reload)
+        {
+            Command = null;
         }
     }
 
