@@ -210,7 +210,7 @@ internal sealed partial class SimStore(SimWorld world, ByteString node, bool isD
 
         if (_stepsLeft == 1)
         {
-            _ = _files.Append(file, bytes[..world.Random.Below(bytes.Length)]);
+            _ = _files.Append(file, bytes[..world.Random.Below(Math.Max(bytes.Length, 1))]);
         }
 
         Step();
