@@ -1,6 +1,7 @@
 #!/bin/sh
 # check-binary.sh FILE: prints the size of FILE, and checks that it is a static executable whose encryption works with
-# and without hardware acceleration. An executable for another architecture runs under qemu-user.
+# and without hardware acceleration. An executable for another architecture runs under qemu-user. That for x86-64 may
+# have 18 MB.
 set -eu
 
 file=$1
@@ -17,6 +18,10 @@ size=$(wc -c <"$file")
 case $(readelf -h "$file" | sed -n 's/ *Machine: *//p') in
 *X86-64*)
     machine=x86_64
+    if [ "$size" -gt 18000000 ]; then
+        echo "$file has $size bytes, and the limit is 18 MB" >&2
+        exit 1
+    fi
     variable=OPENSSL_ia32cap
     values='~0x200000000000000 ~0x200020200000000'
     ;;

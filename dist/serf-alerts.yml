@@ -142,6 +142,13 @@ groups:
         Read the agent's log. A member that is down may still bring the events. Otherwise send them again if they are
         needed. The alert ends when all have arrived, or 10 minutes after the last loss.
 
+  - alert: SerfHandlerUnreachable
+    expr: max by (job, name, member) (serf_alarm{kind="handler-unreachable"})
+    for: 5m
+    annotations:
+      summary: "The application for {{ $labels.name }} does not listen on {{ $labels.member }}"
+      description: >-
+        Start it, or correct the handler's URL and reload the agent. Its events wait meanwhile.
   - alert: SerfReloadFailed
     expr: max by (job, member) (serf_alarm{kind="reload-failed"})
     for: 5m

@@ -26,6 +26,7 @@ internal static class FuzzTargets
         ("clients", new RpcLifeTarget()),
         ("client", new RpcClientTarget()),
         ("http", new HttpTarget()),
+        ("response", new ResponseTarget()),
         ("expression", new ExpressionTarget()),
         ("config", new ConfigTarget()),
         ("handler", new HandlerTarget()),

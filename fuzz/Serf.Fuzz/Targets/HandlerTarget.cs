@@ -20,7 +20,7 @@ internal sealed class HandlerTarget : FuzzTarget
         "uptime", "*=a=b", "user:deploy=./d.sh x=y", "member-join,member-leave,query=x", "query:load=uptime", "=x",
         "user:,query:=", "member-failed,member-update,member-reap,user,*=", "bogus=x", "user,=x", "user:a:b,c=d",
         "user:\u00e9=\u00e9", "", "one:video,timeout:1h,retries:2,concurrency:3=x", "user,no-repeat=x", "timeout:=",
-        "user,fatal:65=x",
+        "user,fatal:65=x", "user,fatal:422,auth-file:a=http://a/b",
     ];
 
     private static readonly string[] _words =
@@ -81,7 +81,7 @@ internal sealed class HandlerTarget : FuzzTarget
     // The reference parser knows only the words of HashiCorp Serf.
     private static bool IsExtension(string word) =>
         word.Split(':')[0] is "one" or "no-repeat" or "timeout" or "retries" or "concurrency" or "prefetch" or "fatal"
-            or "backoff";
+            or "backoff" or "auth-file";
 
     private static void RunExtended(string specification, string command)
     {

@@ -45,8 +45,14 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// <summary>The command never runs again for an event.</summary>
     public bool IsOnce { get; set; }
 
-    /// <summary>The command keeps running, and receives its events as lines.</summary>
+    /// <summary>The command keeps running and receives its events as lines, or is a URL.</summary>
     public bool IsWorker { get; init; }
+
+    /// <inheritdoc cref="HandlerRule.IsUrl"/>
+    public bool IsUrl { get; init; }
+
+    /// <summary>Null unless the last dial of its URL has failed.</summary>
+    public HandlerOutage? Outage { get; set; }
 
     /// <summary>All its filters are for member events, or were until a reload removed it.</summary>
     public bool HandlesOnlyMembers { get; private set; }
@@ -86,7 +92,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     public ApplicationHandler? Application { get; init; }
 
     /// <summary>Its events wait for an application that is not connected.</summary>
-    public bool IsAbsent => Application is { Client: null };
+    public bool IsAbsent => Application is { Client: null } || Outage is not null;
 
     /// <summary>The agent's settings do not apply.</summary>
     public bool HasOwnOptions => Application is { Defaults.Retries: not null };
@@ -258,7 +264,10 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     public bool HasEarlierAboutMembersOf(WaitingRun run) => _waiting.HasEarlierAboutMembersOf(run);
 
     /// <summary>For a handler that waits for no other. The source comes last, because it may have a backlog.</summary>
-    public RunLine NextLine => FindOldest()?.Line ?? RunLine.Stored;
+    /// <remarks>The sender of a query cannot wait for the end of an outage, and gets its reason at once.</remarks>
+    public RunLine NextLine => Outage is not null && _waiting.FirstOf(RunLine.Queries) is not null
+        ? RunLine.Queries
+        : FindOldest()?.Line ?? RunLine.Stored;
 
     /// <summary>Dequeues the first event of the <see cref="NextLine"/>.</summary>
     public HandlerInvocation Take() => Take(NextLine);
@@ -300,10 +309,33 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
             return events;
         }
 
-        List<WaitingRun> later = _waiting.TakeAll();
-        events.ForEach(Enqueue);
-        later.ForEach(_waiting.Add);
+        PutFirst(events);
         return [];
+    }
+
+    /// <summary>
+    /// Lets an event that no store has wait again if its application is down, or has gone down during the run.
+    /// </summary>
+    public bool TryPutBack(HandlerInvocation invocation, in RunOutcome outcome)
+    {
+        if (!IsUrl || Filters.Count == 0 || invocation.Source is not null || invocation.Event is QueryEvent)
+        {
+            return false;
+        }
+
+        if (!outcome.IsAttempt && Outage is not null)
+        {
+            PutFirst([invocation]);
+            return true;
+        }
+
+        if (outcome.IsDisconnected && !IsOnce && invocation.Attempt <= RunOutcome.DisconnectedRetryCount)
+        {
+            PutFirst([invocation with { Attempt = invocation.Attempt + 1 }]);
+            return true;
+        }
+
+        return false;
     }
 
     /// <summary>Starts reconfiguring the handler, with no filters yet.</summary>
@@ -359,6 +391,13 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// <summary>Adds a run that a user has requested, even if the queue is full.</summary>
     public void Repeat(HandlerInvocation invocation) => Enqueue(invocation);
 
+    private void PutFirst(List<HandlerInvocation> events)
+    {
+        List<WaitingRun> later = _waiting.TakeAll();
+        events.ForEach(Enqueue);
+        later.ForEach(_waiting.Add);
+    }
+
     private List<HandlerInvocation> DequeueWhile(int countMax, Predicate<HandlerInvocation> mayStart)
     {
         List<HandlerInvocation> taken = [];
@@ -413,8 +452,9 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
 
     private HandlerInvocation WithOptions(HandlerInvocation invocation)
     {
+        // A retry has the options of its last run, which may have been those of another command.
         HandlerOptions options = OptionsFor(invocation.Event);
-        return options == default ? invocation : invocation with { Options = options };
+        return options == invocation.Options ? invocation : invocation with { Options = options };
     }
 
     private WaitingRun RunOf(HandlerInvocation invocation, RunLine line)

@@ -8,8 +8,8 @@ namespace Serf.Cluster.Handlers;
 /// <summary>
 /// A command and the events that it runs for (docs/event-handlers.md#syntax).
 /// </summary>
-/// <param name="Command">Passed to <c>/bin/sh -c</c> without changes.</param>
-/// <param name="IsWorker">The command keeps running, and receives its events as lines.</param>
+/// <param name="Command">Passed to <c>/bin/sh -c</c> without changes, unless it is a URL.</param>
+/// <param name="IsWorker">The command keeps running and receives its events as lines, or is a URL.</param>
 /// <param name="IsOnce">The command never runs again for an event, however its run has ended.</param>
 internal sealed record HandlerRule(
     EventFilter Filter, string Command, bool IsWorker = false, bool IsOnce = false)
@@ -17,7 +17,13 @@ internal sealed record HandlerRule(
     /// <summary>The filter word that sets <see cref="IsOnce"/>.</summary>
     public const string OnceWord = "no-repeat";
 
+    // No program has such a name. The agent refuses all but the first, and names the way.
+    private static readonly string[] _schemes = ["http://", "https://", "unix://", "http+unix://"];
+
     public HandlerOptions Options { get; init; }
+
+    /// <summary>The events are posted to <see cref="Command"/>.</summary>
+    public bool IsUrl { get; private init; }
 
     /// <summary>Runs the jobs in place of a process; null for a configured handler.</summary>
     public JobClient? Client { get; init; }
@@ -42,9 +48,10 @@ internal sealed record HandlerRule(
         int split = specification.IndexOf('=', StringComparison.Ordinal);
         string[] words = split < 0 ? [] : specification[..split].Split(',');
         string filters = FiltersIn(words);
-        HandlerOptions options = HandlerOptions.Parse(words);
-        bool isOnce = Array.IndexOf(words, OnceWord) >= 0;
         string command = specification[(split + 1)..];
+        bool isUrl = BeginsWithScheme(command.TrimStart());
+        HandlerOptions options = HandlerOptions.Parse(words, isUrl);
+        bool isOnce = Array.IndexOf(words, OnceWord) >= 0;
 
         List<HandlerRule> handlers = [];
         foreach (EventFilter filter in EventFilter.ParseList(ByteText.ToBytes(filters)))
@@ -90,7 +97,7 @@ internal sealed record HandlerRule(
                     $"Invalid event script: '{filter}' cannot have backoff: only one: handlers can");
             }
 
-            handlers.Add(new(filter, command, isWorker, isOnce) { Options = options });
+            handlers.Add(new(filter, command, isWorker || isUrl, isOnce) { Options = options, IsUrl = isUrl });
         }
 
         if (options.Prefetch is not null && FindPrefetchConflict(handlers) is { } reason)
@@ -105,6 +112,9 @@ internal sealed record HandlerRule(
     public static string FiltersIn(string[] words) =>
         string.Join(',', Array.FindAll(words, static word => word != OnceWord && !HandlerOptions.IsOption(word)));
 
+    private static bool BeginsWithScheme(string command) =>
+        Array.Exists(_schemes, scheme => command.StartsWith(scheme, StringComparison.OrdinalIgnoreCase));
+
     private static HandlerRule WithSiblings(HandlerRule rule, List<HandlerRule> all)
     {
         List<EventFilter> siblings =
@@ -114,6 +124,11 @@ internal sealed record HandlerRule(
 
     private static string? FindPrefetchConflict(List<HandlerRule> handlers)
     {
+        if (handlers[0].IsUrl)
+        {
+            return "a URL gets one event in each request";
+        }
+
         if (!handlers[0].IsWorker)
         {
             return "only handlers in event_workers can";

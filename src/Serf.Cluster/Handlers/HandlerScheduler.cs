@@ -364,7 +364,7 @@ internal sealed class HandlerScheduler(
             script.IsFailing = outcome is { IsSuccess: false, IsFinal: false };
         }
 
-        bool isOver = EndStored(script, invocation, ref outcome);
+        bool isOver = EndStored(script, invocation, ref outcome) && !script.TryPutBack(invocation, outcome);
         if (isOver && script.Application is not null && IsMissed(invocation, outcome))
         {
             AddGap(script);

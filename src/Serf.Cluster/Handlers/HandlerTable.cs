@@ -242,6 +242,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
     {
         Group = handler.Group,
         IsWorker = handler.IsWorker,
+        IsUrl = handler.IsUrl,
         IsSupplied = handler.Filter.IsForJobs,
         SlotNumber = slot,
         Client = handler.Client,

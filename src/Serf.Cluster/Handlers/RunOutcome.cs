@@ -12,6 +12,9 @@ namespace Serf.Cluster.Handlers;
 /// </param>
 internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = true)
 {
+    /// <summary>The third crash of an application is final: the event may be its cause.</summary>
+    public const int DisconnectedRetryCount = 2;
+
     public static RunOutcome Success => new(null);
 
     /// <summary>The files of a prefetch are here. No program ran for it.</summary>

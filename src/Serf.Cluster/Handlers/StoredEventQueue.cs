@@ -646,10 +646,9 @@ internal sealed class StoredEventQueue : HandlerSource
         return _openedAt + (long)(pause / Math.Pow(2, Math.Max(found.InterruptedAge - 2, 0)));
     }
 
-    // The third crash of a client is final: the event may be its cause.
     private static int RetryCountMinAfter(RunOutcome outcome) => outcome switch
     {
-        { IsDisconnected: true } => 2,
+        { IsDisconnected: true } => RunOutcome.DisconnectedRetryCount,
         { IsInterrupted: true } => 1,
         _ => 0,
     };

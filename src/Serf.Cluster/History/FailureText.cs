@@ -47,6 +47,15 @@ internal static class FailureText
     /// <summary>The beginning of the reason of a job that a handler has given back, because it cannot start.</summary>
     public const string CannotStart = "cannot start";
 
+    /// <summary>The beginning of the failure for a URL at which nobody listens.</summary>
+    public const string CannotConnect = "cannot connect";
+
+    /// <summary>The application at a handler's URL has gone during a request.</summary>
+    public const string NoResponse = "the connection closed before the response was complete";
+
+    /// <summary>The beginning of the failure for a response that is malformed or too long.</summary>
+    public const string BadResponse = "invalid response";
+
     public const string Unchecked = "not checked yet";
 
     /// <summary>The time limit of the run follows.</summary>
@@ -56,6 +65,7 @@ internal static class FailureText
     private const string EarlierPrefix = "; before: ";
     private const string StopPrefix = "stopped by ";
     private const string ExitPrefix = "exit status ";
+    private const string HttpStatusPrefix = "HTTP status ";
     private const string ReplacedPrefix = "skipped, because the newer event ";
     private const string UnwritablePrefix = "the event store cannot be written: ";
 
@@ -81,6 +91,8 @@ internal static class FailureText
     ];
 
     public static string Exit(int status) => $"{ExitPrefix}{status}";
+
+    public static string HttpStatus(int status) => $"{HttpStatusPrefix}{status}";
 
     public static string Refusal(string reason) => RefusalPrefix + reason;
 
@@ -126,6 +138,8 @@ internal static class FailureText
 
         // Any other text may be a line that the program has written in place of an answer.
         bool isKnown = kind != FailureKind.Other || parts[0] is "error" or "expired" or CannotStart
+            || parts[0] is NoResponse or BadResponse or CannotConnect
+            || failure.StartsWith(HttpStatusPrefix, StringComparison.Ordinal)
             || failure.StartsWith(TimeoutPrefix, StringComparison.Ordinal);
         return isKnown ? parts[0] : "failed";
     }

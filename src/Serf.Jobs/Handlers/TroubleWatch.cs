@@ -1,3 +1,4 @@
+using System;
 using Serf.Cluster.Handlers;
 
 namespace Serf.Jobs.Handlers;
@@ -46,6 +47,8 @@ internal sealed class TroubleWatch
             _restartingUntil = startAt + StartMilliseconds;
         }
 
+        // The application behind a URL returns at a time that nobody knew.
+        _restartingUntil = Math.Min(_restartingUntil, startAt + StartMilliseconds);
         _failed = null;
         if (now < _restartingUntil)
         {

@@ -64,7 +64,6 @@ internal sealed class StreamDriver
     public const int PendingSizeMax = 64 * 1024 * 1024;
 
     private const int SendingSide = 1;
-    private const int PendingError = 4;
 
     // All streams of a thread share it, because their owners keep none of the bytes.
     [ThreadStatic]
@@ -306,7 +305,7 @@ internal sealed class StreamDriver
 
     private void EndDial(Instant now)
     {
-        if (Libc.GetSocketOption(_socket!.SafeHandle, Libc.SocketLevel, PendingError) is > 0 and int error)
+        if (Libc.GetSocketOption(_socket!.SafeHandle, Libc.SocketLevel, Libc.SocketPendingError) is > 0 and int error)
         {
             FailDial(error);
             return;

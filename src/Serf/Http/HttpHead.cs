@@ -111,6 +111,20 @@ internal ref struct HttpHead
         text.ContainsAnyInRange((byte)0, (byte)8) || text.ContainsAnyInRange((byte)10, (byte)31)
         || text.Contains((byte)0x7F);
 
+    /// <summary>Whether a value with commas lists a word, in any case.</summary>
+    public static bool HasWord(ReadOnlySpan<byte> value, ReadOnlySpan<byte> word)
+    {
+        foreach (Range part in value.Split((byte)','))
+        {
+            if (Is(value[part].Trim(" \t"u8), word))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>Reads the head at the beginning of the input.</summary>
     /// <param name="error">Why the head is refused; null while more bytes are needed.</param>
     public static bool TryRead(ReadOnlySpan<byte> input, out HttpHead head, out HttpError? error)
@@ -308,13 +322,8 @@ internal ref struct HttpHead
 
     private HttpError? TakeConnection(ReadOnlySpan<byte> value)
     {
-        foreach (Range part in value.Split((byte)','))
-        {
-            ReadOnlySpan<byte> word = value[part].Trim(" \t"u8);
-            _closes |= Is(word, "close"u8);
-            _keepsOpen |= Is(word, "keep-alive"u8);
-        }
-
+        _closes |= HasWord(value, "close"u8);
+        _keepsOpen |= HasWord(value, "keep-alive"u8);
         return null;
     }
 

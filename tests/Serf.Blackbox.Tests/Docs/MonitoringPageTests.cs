@@ -51,6 +51,7 @@ public sealed class MonitoringPageTests : BlackboxTest
         - { series: 'serf_alarm{instance="bad",kind="events-lost",member="web1"}', values: _x29 1x1 }
         - { series: 'serf_alarm{instance="bad",kind="reload-failed",member="web1"}', values: _x10 1x20 }
         - { series: 'serf_alarm{instance="bad",kind="reload-failed",member="web2"}', values: _x28 1x2 }
+        - { series: 'serf_alarm{instance="bad",kind="handler-unreachable",name="user:purge",member="web1"}', values: _x10 1x20 }
         - { series: 'serf_alarm{instance="bad",kind="no-store",member="web1"}', values: _x10 1x20 }
         - { series: 'serf_alarm{instance="bad",kind="pings-lost",member="web1"}', values: _x10 1x20 }
         - { series: 'serf_alarm{instance="bad",kind="once-overdue",name="stopped"}', values: _x10 1x20 }
@@ -80,6 +81,7 @@ public sealed class MonitoringPageTests : BlackboxTest
         ("SerfHandlerFailed", "name: deploy, member: web1", "A handler for deploy has failed on web1"),
         ("SerfHandlerHangs", "name: 'user:deploy', member: web1", "The handler for user:deploy has been running for over 10 minutes on web1"),
         ("SerfEventsLost", "member: web1", "Events were lost on web1"),
+        ("SerfHandlerUnreachable", "name: 'user:purge', member: web1", "The application for user:purge does not listen on web1"),
         ("SerfReloadFailed", "member: web1", "The configuration of web1 is not in effect"),
         ("SerfNoStore", "member: web1", "web1 is running without an event store"),
         ("SerfPingsLost", "member: web1", "Over 10% of the pings from web1 are lost"),

@@ -66,6 +66,8 @@ internal sealed class FaultAlarms(List<MemberInfo> members, SortedDictionary<str
             Alarm.ReloadFailed => With($"The configuration of {nodes} is not in effect", Remedies.OfReload),
             Alarm.NoStore => With($"{nodes} {verb} running without an event store", Remedies.OfMissingStore),
             Alarm.PingsLost => With($"Over 10% of the pings from {nodes} are lost", Remedies.OfLostPings),
+            Alarm.HandlerUnreachable =>
+                With($"The application for {alarm.Name} does not listen on {nodes}", Remedies.OfUnreachableHandler),
             Alarm.EventsLost => With($"Events were lost on {nodes}", Remedies.OfLostEvents),
             Alarm.HandlerHangs => With($"The handler for {alarm.Name} hangs on {nodes}", Remedies.OfHangingHandler),
             Alarm.HandlerFailed =>

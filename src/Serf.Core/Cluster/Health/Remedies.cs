@@ -22,6 +22,9 @@ internal static class Remedies
     public const string OfLostEvents = "Read the agent's log. A member that is down may still bring the events. "
         + "Otherwise send them again if they are needed. This ends when all have arrived, or after 10 minutes";
 
+    public const string OfUnreachableHandler = "Start it, or correct the handler's URL and reload. Its events wait "
+        + "meanwhile. To see the URL there: serf handlers";
+
     public const string OfHangingHandler = "Kill its process. Give it the option timeout:, within which a long run "
         + "raises no alarm. To see there what runs: serf handlers";
 

@@ -55,6 +55,8 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
           A,B=COMMAND              Runs for A and B. "*" matches every event.
           A,OPTION=COMMAND         no-repeat, timeout:TIME, retries:N, fatal:CODE,
                                    backoff:FIRST-MAX, concurrency:N or prefetch:N.
+          A=http://HOST:PORT/PATH  Posts each event to this URL. With auth-file:PATH
+                                   among the options, it sends that file's token.
 
           The type is in SERF_EVENT, the name in SERF_USER_EVENT or SERF_QUERY_NAME, and
           the members or payload on stdin. A query handler's output is its response.

@@ -5,6 +5,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Serf.Agent.Discovery;
 using Serf.Agent.Handlers;
+using Serf.Agent.Handlers.Urls;
 using Serf.Agent.Signing;
 using Serf.Agent.State;
 using Serf.Agent.Store;
@@ -271,7 +272,13 @@ internal sealed record AgentOptions
     {
         try
         {
-            return HandlerRule.Parse(specification, isWorker);
+            IReadOnlyList<HandlerRule> rules = HandlerRule.Parse(specification, isWorker);
+            if (rules[0].IsUrl)
+            {
+                _ = HandlerUrl.Parse(rules[0].Command);
+            }
+
+            return rules;
         }
         catch (SerfException exception)
         {
@@ -292,6 +299,7 @@ internal sealed record AgentOptions
         CheckLimits(config);
         List<AgentWarning> warnings = [.. notes, .. Repair(config)];
         AgentSecrets.Fill(config, machine, warnings);
+        handlers = handlers.ConvertAll(rule => UrlSecret.Load(rule, warnings));
         FindStore(config, machine, warnings);
         CheckStoreWord(config);
 

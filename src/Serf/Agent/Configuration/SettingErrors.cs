@@ -111,7 +111,7 @@ internal static class HandlerHint
     private static readonly string[] _options =
     [
         HandlerOptions.TimeoutWord, HandlerOptions.RetriesWord, HandlerOptions.ConcurrencyWord,
-        HandlerOptions.PrefetchWord, HandlerOptions.FatalWord, HandlerOptions.BackoffWord,
+        HandlerOptions.PrefetchWord, HandlerOptions.FatalWord, HandlerOptions.BackoffWord, HandlerOptions.AuthWord,
     ];
 
     private static readonly string[] _types =

@@ -82,6 +82,7 @@ internal sealed partial class HandlerLoop
             queue is { TakesJobs: true, Running: UserEvent heldJob } ? heldJob.Id.ToString() : "")
         {
             BegunAt = queue.BegunAt,
+            Outage = queue.Outage,
             HasTimeout = queue.Running is { } run
                 && (queue.OptionsFor(run).Timeout?.TotalMilliseconds ?? timeoutMilliseconds) > 0,
             Holder = scheduler.Order.FindHolder(queue)?.Command,

@@ -9,8 +9,8 @@ using Serf.Primitives;
 namespace Serf.Agent.Handlers;
 
 /// <summary>
-/// Watches the stderr of the persistent handlers that rest (<see cref="AwakeHandlers"/>), with one descriptor for
-/// all. <c>poll</c> would visit each of them in each turn. Handler thread only.
+/// Watches the stderr or the connection of the persistent handlers that rest (<see cref="AwakeHandlers"/>), with one
+/// descriptor for all. <c>poll</c> would visit each of them in each turn. Handler thread only.
 /// </summary>
 /// <param name="wake">Receives a handler that has written something, or has ended.</param>
 internal sealed class RestingWorkers(Action<HandlerQueue> wake)

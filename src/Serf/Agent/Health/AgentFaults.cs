@@ -21,6 +21,9 @@ internal sealed class AgentFaults(ProgramHost host, LiveSettings settings, Agent
     : ILoopTimer
 {
     private const long RunMillisecondsMax = 10 * 60_000;
+
+    // An ordinary restart of an application is shorter.
+    private const long OutageMillisecondsMax = 30_000;
     private const int WaitingShownMax = 3;
 
     private readonly LossTrends _trends = new();
@@ -80,6 +83,11 @@ internal sealed class AgentFaults(ProgramHost host, LiveSettings settings, Agent
                 && Environment.TickCount64 - handler.BegunAt > RunMillisecondsMax)
             {
                 faults.Add(new(Alarm.HandlerHangs, handler.Events, ReasonOfHang(handler, handlers)));
+            }
+
+            if (handler.Outage is { } outage && Environment.TickCount64 - outage.Since > OutageMillisecondsMax)
+            {
+                faults.Add(new(Alarm.HandlerUnreachable, handler.Events, outage.Reason));
             }
         }
 

@@ -41,6 +41,7 @@ internal static unsafe partial class Libc
     public const int SocketStream = 1;
     public const int SocketDatagram = 2;
     public const int SocketLevel = 1;
+    public const int SocketPendingError = 4;
     public const int SocketSendBuffer = 7;
     public const int SocketReceiveBuffer = 8;
     public const int SocketSendTimeout = 21;

@@ -45,7 +45,7 @@ internal sealed unsafe class RawEndPoint : EndPoint
     }
 
     /// <summary>The address of this end of a connection, which the runtime does not know after
-    /// <see cref="Dial"/>.</summary>
+    /// <see cref="Dial(Socket, SocketAddress)"/>.</summary>
     public static NodeAddress LocalOf(Socket socket)
     {
         byte* address = stackalloc byte[SizeMax];
@@ -61,11 +61,15 @@ internal sealed unsafe class RawEndPoint : EndPoint
     {
         RawEndPoint endPoint = new(socket.AddressFamily);
         Invariant.Holds(endPoint.TryWrite(target));
-        fixed (byte* address = endPoint.Address.Buffer.Span)
+        return Dial(socket, endPoint.Address);
+    }
+
+    /// <inheritdoc cref="Dial(Socket, in NodeAddress)"/>
+    public static int Dial(Socket socket, SocketAddress target)
+    {
+        fixed (byte* address = target.Buffer.Span)
         {
-            return Libc.Connect(socket.SafeHandle, address, endPoint.Address.Size) == 0
-                ? 0
-                : Marshal.GetLastPInvokeError();
+            return Libc.Connect(socket.SafeHandle, address, target.Size) == 0 ? 0 : Marshal.GetLastPInvokeError();
         }
     }
 
