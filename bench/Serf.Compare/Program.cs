@@ -35,7 +35,7 @@ internal static class Program
         new JobSpeed(30, BrokerFigures.JobCostOnThirty, options.Release), new Backlog(),
         new WaitingSpeed(),
         new UnhandledEvents(), new AwaitedEvent(), new ThirtyNodes(), new DistantWorkers(), new ShellEvents(),
-        new RolloutWithFullStore(), new RolloutThroughSsh(),
+        new RolloutWithFullStore(), new RolloutThroughSsh(), new UrlHandler(),
         new SignedSpeed(isQueue: false), new SignedSpeed(isQueue: true),
     ];
 
