@@ -3,7 +3,7 @@
 #     docker build -f dist/Dockerfile -t serf .
 #
 # shell     the default: builds the source, and includes Alpine's shell and tools for event handlers
-# program   only the binary and its licenses; without a shell for handlers, clients must receive events over the RPC port
+# program   only the binary and its licenses; it has no shell, so its handlers must be URLs
 # busybox   out/serf and Debian's busybox-static, without a base image; build it with `make image`
 FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 RUN apt-get update && apt-get install -y --no-install-recommends make git gcc libc6-dev libssl-dev libsodium-dev

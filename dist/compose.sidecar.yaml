@@ -35,10 +35,11 @@ services:
     <<: *container
     # The name of the node, which is also the host name that its HTTP port accepts.
     hostname: sidecar
+    # Events and jobs wait while the application restarts. This container needs no shell.
     command:
       - agent
-      - -event-handler=user:config,timeout:1m,retries:5=eval "$$CALL_APP"
-      - -event-handler=one:work,timeout:1m,retries:5=eval "$$CALL_APP"
+      - -event-handler=user:config,timeout:1m,retries:5=http://app:8081/cgi-bin/config
+      - -event-handler=one:work,timeout:1m,retries:5=http://app:8081/cgi-bin/work
     environment:
       <<: *agent
       SERF_AGENT_RETRY_JOIN: serf
@@ -48,15 +49,6 @@ services:
       # and the one that commands in this container send.
       SERF_AGENT_RPC_AUTH: &token ${SERF_RPC_AUTH:?set it to another output of serf keygen}
       SERF_RPC_AUTH: *token
-      # Waits while the application restarts, posts the payload, and fails without a 2xx. wget follows redirects, so
-      # the last line looks for one.
-      CALL_APP: |
-        until timeout 3 wget -q -O /dev/null http://app:8081/ready 2>/dev/null; do sleep 1; done
-        exec 3>&1
-        head=$$(printf %s "$$(cat)" |
-          wget -S -q -O - --post-file=/dev/stdin "http://app:8081/cgi-bin/$$SERF_USER_EVENT?$$SERF_EVENT_ID" 2>&1 >&3) ||
-          { echo "$$head" | tail -n 1; exit 1; }
-        ! echo "$$head" | grep '^ *HTTP/[0-9.]* 3'
     volumes: ["sidecar:/data"]
 
   # Replace this service with your application. It takes events and jobs on port 8081, which all containers of this file

@@ -29,7 +29,8 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       initContainers:
-        # The application's hooks need the program, which is static and so runs in any image.
+        # The application's hooks need the program, which is static and so runs in any image. Only this step needs an
+        # image with `cp`.
         - name: copy-serf
           image: registry.example.com/serf:1
           command: [cp, /usr/bin/serf, /opt/serf/]
@@ -46,20 +47,6 @@ spec:
           image: registry.example.com/serf:1
           # This makes it a sidecar: it starts before the application, and is stopped when that has ended.
           restartPolicy: Always
-          # The agent has its handler for jobs only while the application answers. A hook would miss a crash.
-          command: [sh, -c]
-          args:
-            - |
-              up='{"event_handlers": ["one:work,timeout:1m,retries:2=eval \"$CALL_APP\""]}'
-              loaded='{}'
-              echo "$loaded" >/tmp/jobs.json
-              while sleep 1; do
-                if eval "$APP_IS_UP"; then wanted=$up; else wanted='{}'; fi
-                if [ "$wanted" != "$loaded" ]; then
-                  printf %s "$wanted" >/tmp/jobs.json && serf reload && loaded=$wanted
-                fi
-              done &
-              exec serf agent -config-file=/tmp/jobs.json
           env:
             - name: SERF_ENCRYPT_KEY
               valueFrom:
@@ -74,21 +61,11 @@ spec:
             # Commands and deploys are for servers, and leave these pods out.
             - {name: SERF_AGENT_JOIN_NO_SIGNERS, value: "true"}
             - {name: SERF_AGENT_TAGS, value: role=web}
-            - name: APP_IS_UP
-              value: timeout 3 wget -q -O /dev/null http://127.0.0.1:8081/ready 2>/dev/null
-            # Posts the payload, and fails without a 2xx. wget follows redirects, so the last line looks for one.
-            - name: CALL_APP
-              value: |
-                payload=`cat`
-                exec 3>&1
-                head=`printf %s "$payload" |
-                  wget -S -q -O - --post-file=/dev/stdin "http://127.0.0.1:8081/cgi-bin/$SERF_USER_EVENT?$SERF_EVENT_ID" 2>&1 >&3` ||
-                  { echo "$head" | tail -n 1; exit 1; }
-                ! echo "$head" | grep '^ *HTTP/[0-9.]* 3'
-            # A new pod gets the kept configuration before its application listens.
+            # While the application does not listen, its events wait, and its jobs go to other pods.
             - name: SERF_AGENT_EVENT_HANDLERS
               value: |
-                user:config,timeout:1m=until eval "$APP_IS_UP"; do sleep 1; done; eval "$CALL_APP"
+                user:config,timeout:1m=http://127.0.0.1:8081/cgi-bin/config
+                one:work,timeout:1m,retries:2=http://127.0.0.1:8081/cgi-bin/work
           ports:
             - {name: gossip-tcp, containerPort: 7946, protocol: TCP}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
@@ -130,7 +107,6 @@ spec:
           args:
             - |
               mkdir -p /srv/www /srv/admin/cgi-bin
-              touch /srv/admin/ready
               test -e /srv/www/index.html || echo v1 >/srv/www/index.html
               cat >/srv/admin/cgi-bin/config <<'END'
               #!/bin/sh
@@ -141,8 +117,8 @@ spec:
               END
               cat >/srv/admin/cgi-bin/work <<'END'
               #!/bin/sh
-              echo "begin $QUERY_STRING" >&2
-              if sleep "`cat`" && echo "end $QUERY_STRING" >&2
+              echo "begin $HTTP_IDEMPOTENCY_KEY" >&2
+              if sleep "`cat`" && echo "end $HTTP_IDEMPOTENCY_KEY" >&2
               then printf 'Status: 200 OK\r\n\r\n'
               else printf 'Status: 400 Bad number of seconds\r\n\r\n'
               fi

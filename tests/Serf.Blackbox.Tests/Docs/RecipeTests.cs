@@ -96,14 +96,13 @@ public sealed partial class RecipeTests : BlackboxTest
     [InlineData(true)]
     public void The_sidecar_passes_events_and_jobs_and_waits_for_its_application(bool isSigned)
     {
-        Require.Isolation("curl", "python3");
-        Install("/etc/serf/handlers/call-app");
+        Require.Isolation("python3");
         string flags = $"-config-file={Install("/etc/serf/sidecar.json")} {SignerFlag(isSigned)}";
         StartAgent(1, "n1", $"-event-store=events1 {flags}");
         StartAgent(2, "n2", $"-event-store=events2 {flags}");
         AwaitMembers(2);
         Run("serf event -coalesce=false purge /early");
-        Await("grep -l 'exit status 7' agent?.log", "agent1.log", "agent2.log");
+        Await("grep -l 'connection refused' agent?.log", "agent1.log", "agent2.log");
 
         // Both agents call this one instance.
         Run($"python3 {Write("app.py", _page["app.py"])} > requests 2> app.log &");
@@ -113,20 +112,6 @@ public sealed partial class RecipeTests : BlackboxTest
         Await(
             "sort requests | uniq -c | awk '{ print $1, $3, $4 }'",
             "2 /purge /early", "2 /purge /prices", "1 /mail anna@example.com");
-    }
-
-    [Theory]
-    [InlineData(202, "0")]
-    [InlineData(302, "1")]
-    [InlineData(500, "1")]
-    public void The_sidecar_takes_only_a_2xx_for_a_success(int status, string exitCode)
-    {
-        Require.Isolation("curl", "python3");
-        string script = Install("/etc/serf/handlers/call-app");
-        string application = _page["app.py"].Replace("(200)", $"({status})", StringComparison.Ordinal);
-        Run($"python3 {Write("app.py", application)} > requests 2> app.log &");
-
-        Await($"echo anna | SERF_USER_EVENT=mail sh {script} > /dev/null 2>&1 && echo 0 || echo $?", exitCode);
     }
 
     [Fact]

@@ -6,6 +6,7 @@ import os
 from engine import (KEY, ROOT, ROTATION, WORK, attempt, check, check_left_out, check_rotated, check_undivided,
                     configure, inspect, is_healthy, members, podman, run, server)
 from harness import wait_for
+from image_tests import build_target
 
 COMPOSE = ["docker-compose", "-f", ROOT / "dist/compose.yaml"]
 SIDECAR = ["env", f"SERF_ENCRYPT_KEY={KEY}", "SERF_RPC_AUTH=sesame",
@@ -135,8 +136,12 @@ def compose_sidecar() -> None:
         jobs.append(f"own-{version}")
         await_delivery(version)
 
+    build_target("program")
+    override = WORK / "no-shell.json"
+    override.write_text(json.dumps({"services": {"sidecar": {"image": "program"}}}))
     with service():
-        run(*SIDECAR, "up", "-d", "--no-build")
+        run(*SIDECAR, "-f", override, "up", "-d", "--no-build")
+        check(attempt("podman", "exec", sidecar, "/bin/sh", "-c", ":").returncode != 0, "the sidecar has a shell")
         deliver("v2")
         check_left_out(serf)
         stranger = attempt("podman", "exec", app, "wget", "-q", "-O", "-", "http://sidecar:7374/v1/members")

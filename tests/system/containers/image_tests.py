@@ -161,19 +161,23 @@ def beside_server() -> None:
     expect(0, "v2", "kept")
 
 
-def other_targets() -> None:
+def build_target(target: str) -> None:
     """There is no registry here, so the program replaces the build stage, and busybox replaces Alpine."""
-    (WORK / "build/build/out/texts").mkdir(parents=True)
+    (WORK / "build/build/out/texts").mkdir(parents=True, exist_ok=True)
     shutil.copy(ROOT / "out/image/usr/share/serf/LICENSES", WORK / "build/build/out/texts")
     shutil.copy(ROOT / "out/image/usr/bin/serf", WORK / "build/build/out")
     dockerfile = (ROOT / "dist/Dockerfile").read_text()
     dockerfile = re.sub(r"(?s)FROM \S+ AS build\n.*?\n\n", "", dockerfile, count=1)
     dockerfile = re.sub(r"FROM alpine:3 (AS alpine\n)RUN .*", r"FROM scratch \1COPY out/image/bin /bin", dockerfile)
     (WORK / "Dockerfile").write_text(dockerfile)
+    podman("build", "--pull=never", "--format=docker", f"--build-context=build={WORK}/build", f"--target={target}",
+           "-f", WORK / "Dockerfile", "-t", target, ROOT)
+
+
+def other_targets() -> None:
     start("first")
     for target in ("program", "shell"):
-        podman("build", "--pull=never", "--format=docker", f"--build-context=build={WORK}/build", f"--target={target}",
-               "-f", WORK / "Dockerfile", "-t", target, ROOT)
+        build_target(target)
         start(target, "-retry-join=first", image=target)
         wait_for(f"{target} is healthy", lambda: is_healthy(target))
         check(podman("top", target, "user").split()[1] in ("serf", "65532"), f"{target} runs as another user")

@@ -127,9 +127,10 @@ def pod_jobs() -> None:
     def check_job_waits() -> None:
         count = len(jobs(first, "end"))
         send(0)
+        wait_for("the outage shows", lambda: "for its application" in podman("exec", first.agent, "serf", "handlers"))
         time.sleep(4)
-        check("web-a" not in podman("exec", sender, "serf", "queue", "-list", "work"),
-              "a pod whose application is down has taken a job")
+        check("cannot connect" in podman("exec", sender, "serf", "queue", "-list", "-state=waiting", "work"),
+              "a pod whose application is down has kept a job")
         first.start_mains()
         wait_for("the job has waited for the application", lambda: len(jobs(first, "end")) > count)
 
@@ -140,7 +141,6 @@ def pod_jobs() -> None:
 
     # A crash runs no hook.
     podman("stop", "--time=0", first.id_of(first.mains[0]))
-    wait_for("the sidecar notices the crash", lambda: "one:work" not in podman("exec", first.agent, "serf", "handlers"))
     check_job_waits()
 
     # What a kubelet does after a failed liveness probe.
@@ -162,7 +162,7 @@ def pod_jobs() -> None:
     begun = jobs(first, "begin") + jobs(second, "begin")
     check(len(begun) == len(set(begun)) == 5, f"these jobs have begun: {begun}")
     for pod in (first, second):
-        check("Error invoking script" not in podman("logs", pod.agent), f"a job has failed on {pod.name}")
+        check("failed for event" not in podman("logs", pod.agent), f"a job has failed on {pod.name}")
 
     Pod(job_of("job")).start().complete()
     check(len(jobs(first, "end") + jobs(second, "end")) == 6, "the Job's event has not run")
