@@ -246,12 +246,9 @@ internal sealed class OnceWorld
     {
         Excuses.Count(OnceChecker.Examinations);
         List<VoteStore> books = Voters.ConvertAll(machine => machine.Agent!.Votes!);
-
-        // Default stores choose their voters at the first call that all of them can answer.
         if (VoterMajority.LatestOf(books) is null && Voters.TrueForAll(static machine => machine.HasDefaultStore))
         {
-            _ = Call(Draw(Voters), "first");
-            _cluster.Run(15);
+            AskForFirstSet(books);
         }
 
         if (VoterMajority.Exists(books))
@@ -265,6 +262,22 @@ internal sealed class OnceWorld
         List<string?> errors = Draw(Voters).ResetVoters();
         _cluster.Run(15);
         return errors is [null] ? true : throw new SimFailureException($"a reset has ended with [{string.Join(", ", errors)}]");
+    }
+
+    // Default stores choose their voters at the first call that all members answer. It names those that are gone.
+    private void AskForFirstSet(List<VoteStore> books)
+    {
+        _ = Call(Draw(Voters), "first");
+        _cluster.Run(15);
+        if (VoterMajority.LatestOf(books) is not null)
+        {
+            return;
+        }
+
+        Excuses.UseFor(OnceChecker.OnceFirstSetHeldUp, this);
+        _cluster.Machines.FindAll(machine => !_members.Contains(machine))
+            .ForEach(gone => Draw(Voters).Remove(gone, prune: true));
+        _cluster.Run(15);
     }
 
     private void Add(Machine seed, double delay, NodeLifetime lifetime)
