@@ -201,7 +201,7 @@ internal sealed class HandlerScheduler(
             else
             {
                 count ??= 0;
-                if (queue.Running is { } begun && TrySkipFetch(queue, "skipped"))
+                if (queue.Running is { } begun && TrySkipFetch(queue, FailureText.Skipped))
                 {
                     count++;
                     counts?.Add(begun);
@@ -209,7 +209,7 @@ internal sealed class HandlerScheduler(
 
                 List<HandlerInvocation> dropped = [];
                 count += queue.Skip(StoredEnd, dropped, counts);
-                dropped.ForEach(run => Observer.Dropped(run, command, "skipped"));
+                dropped.ForEach(run => Observer.Dropped(run, command, FailureText.Skipped));
                 Order.Late.OnProgress(queue);
                 if (count > 0)
                 {
@@ -220,6 +220,37 @@ internal sealed class HandlerScheduler(
 
         Table.SaveCheckpoints();
         return count;
+    }
+
+    /// <summary>Retries a stored event no more, so that later ones go on. A retry in progress continues.</summary>
+    /// <param name="onRunning">Called if there is such a retry.</param>
+    /// <returns>False if no handler was retrying the event.</returns>
+    public bool GiveUp(UserEvent userEvent, Action onRunning)
+    {
+        bool isFound = false;
+        foreach (HandlerQueue queue in Table.Queues)
+        {
+            if (queue.Stored is not { } stored || !stored.TryGiveUp(userEvent.Position, out HandlerInvocation? next))
+            {
+                continue;
+            }
+
+            isFound = true;
+            if (next is null)
+            {
+                onRunning();
+                continue;
+            }
+
+            Observer.Dropped(next, queue.Command, FailureText.Skipped);
+            AddGap(queue);
+            Order.Late.OnProgress(queue);
+            ReadStored(queue);
+            Activate(queue);
+        }
+
+        Table.SaveCheckpoints();
+        return isFound;
     }
 
     /// <summary>Runs a handler again for an event.</summary>
@@ -317,7 +348,7 @@ internal sealed class HandlerScheduler(
 
         foreach (HandlerInvocation skipped in queue.PutBackPrefetched())
         {
-            Observer.Dropped(skipped, queue.Command, "skipped");
+            Observer.Dropped(skipped, queue.Command, FailureText.Skipped);
         }
     }
 

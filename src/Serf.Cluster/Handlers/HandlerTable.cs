@@ -144,6 +144,8 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
                 handling.JobCount + (queue.IsSupplied ? 1 : 0),
                 handling.IsPending || isPending)
             {
+                IsIdle = (handling.Count == 0 || handling.IsIdle)
+                    && !(queue.Running is UserEvent begun && begun.Id == userEvent.Id),
                 JobCommands = queue.IsSupplied
                     ? [.. handling.JobCommands ?? [], queue.Command]
                     : handling.JobCommands,
@@ -381,6 +383,9 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
 /// <param name="Nearest">If no handler matches: a similar name that has a handler, or null.</param>
 internal readonly record struct EventHandling(int Count, int JobCount, bool IsPending, string? Nearest = null)
 {
+    /// <summary>Handlers match, and none of them runs the event now.</summary>
+    public bool IsIdle { get; init; }
+
     /// <summary>The commands of the matching <c>one:</c> handlers; null for none.</summary>
     public List<string>? JobCommands { get; init; }
 

@@ -55,6 +55,9 @@ internal sealed class StoredEventQueue : HandlerSource
     private ulong? _running;
     private ulong _skippedEnd;
 
+    // The event that was given up on request during its run.
+    private ulong? _givenUp;
+
     // OpenEvent.InterruptedAge of the event before the run in progress.
     private byte _interruptedAge;
 
@@ -516,7 +519,7 @@ internal sealed class StoredEventQueue : HandlerSource
         _running = null;
         EndDoubtIfIdle();
         ulong position = PositionOf(invocation);
-        if (position < _skippedEnd)
+        if (position < _skippedEnd || position == _givenUp)
         {
             Progress.End(position);
             return true;
@@ -569,6 +572,36 @@ internal sealed class StoredEventQueue : HandlerSource
                 found.Add(invocation with { Attempt = count + 1 });
             }
         }
+    }
+
+    /// <summary>Ends the retries of an event that has failed or could not start.</summary>
+    /// <param name="next">The run that does not take place; null if the last one is in progress.</param>
+    public bool TryGiveUp(ulong position, out HandlerInvocation? next)
+    {
+        next = null;
+        int runCount = Progress.Open.GetValueOrDefault(position).RunCount;
+        if (position == _running)
+        {
+            _givenUp = runCount > 1 ? position : _givenUp;
+            return runCount > 1;
+        }
+
+        List<HandlerInvocation> all = [.. _retries.ConvertAll(static retry => retry.Invocation), .. _waiting];
+        if ((runCount == 0 && position != _unstarted) || all.Find(one => PositionOf(one) == position) is not { } found)
+        {
+            return false;
+        }
+
+        _retries.RemoveAll(retry => PositionOf(retry.Invocation) == position);
+        if (_waiting.Remove(found))
+        {
+            _size -= SizeOf(found);
+            (_retryAt, _lastFailed, _unstarted) = (0, null, null);
+        }
+
+        Progress.End(position);
+        next = found with { Attempt = runCount + 1 };
+        return true;
     }
 
     /// <summary>

@@ -29,6 +29,7 @@ internal sealed record Alarm(string Kind, string Name, string Text, string Reaso
     public const string EventsLost = "events-lost";
     public const string HandlerUnreachable = "handler-unreachable";
     public const string HandlerHangs = "handler-hangs";
+    public const string HandlerBehind = "handler-behind";
     public const string HandlerFailed = "handler-failed";
     public const string QueueStalled = "queue-stalled";
     public const string QueueFull = "queue-full";

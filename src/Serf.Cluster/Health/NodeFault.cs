@@ -21,9 +21,15 @@ internal sealed class NodeFault(string kind, string name = "", string reason = "
 
     public string Id => id;
 
+    /// <summary>The failed events that the node keeps for a retry; 0 for a fault of another kind.</summary>
+    public long EventCount { get; init; }
+
     public static NodeFault Read(ref VarintReader fields) => new(
         ByteText.FromBytes(fields.Text()), ByteText.FromBytes(fields.Text()), ByteText.FromBytes(fields.Text()),
-        ByteText.FromBytes(fields.Text()));
+        ByteText.FromBytes(fields.Text()))
+    {
+        EventCount = fields.Rest.IsEmpty ? 0 : (long)fields.Number(long.MaxValue),
+    };
 
     public void Write(ByteBuffer output)
     {
@@ -31,6 +37,10 @@ internal sealed class NodeFault(string kind, string name = "", string reason = "
         Varint.WriteText(ByteText.ToBytes(Name), output);
         Varint.WriteText(ByteText.ToBytes(Reason), output);
         Varint.WriteText(ByteText.ToBytes(Id), output);
+        if (EventCount > 0)
+        {
+            Varint.Write((ulong)EventCount, output);
+        }
     }
 
     private static string Cut(string text)

@@ -56,6 +56,9 @@ internal static class FailureText
     /// <summary>The beginning of the failure for a response that is malformed or too long.</summary>
     public const string BadResponse = "invalid response";
 
+    /// <summary>The operator has skipped all events that wait for the handler, or has given up this one.</summary>
+    public const string Skipped = "skipped";
+
     public const string Unchecked = "not checked yet";
 
     /// <summary>The time limit of the run follows.</summary>

@@ -57,6 +57,12 @@ internal enum RunState : byte
 internal sealed record EventReport(
     RunState State, IReadOnlyList<HandlerResult> Results, bool KeepsEvents = false)
 {
+    /// <summary>A value of <see cref="Unfinished"/>. Requesters decide by it, and those of 2.0 show it.</summary>
+    public const string InLine = "waiting in line";
+
+    /// <summary>The handlers have not finished the event, and none of them runs it now.</summary>
+    public bool IsInLine => State == RunState.Waiting && Unfinished == InLine;
+
     /// <summary>The node does not know the event, and never will: it has come without data, and later.</summary>
     public bool NeverReceives { get; init; }
 
@@ -131,7 +137,7 @@ internal sealed record EventReport(
     /// </summary>
     public string Nearest { get; init; } = "";
 
-    /// <summary>The handlers of applications that a waiting node waits for, as a text. Usually empty.</summary>
+    /// <summary>The handlers of applications that a waiting node waits for, or <see cref="InLine"/>.</summary>
     public string Unfinished { get; init; } = "";
 
     /// <summary>The thousandths of the event's files that the node has; null unless a run waits for them.</summary>

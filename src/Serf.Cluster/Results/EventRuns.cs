@@ -29,6 +29,15 @@ internal sealed class EventRuns(UserEvent userEvent)
     /// <summary>Runs on request that have not ended.</summary>
     public int RepeatCount { get; set; }
 
+    /// <summary>The first failure among those runs; null for none.</summary>
+    public string? RepeatFailure { get; set; }
+
+    /// <summary>Gets that failure when the last of them has ended; null for nobody.</summary>
+    public Action<string?>? OnRepeated { get; set; }
+
+    /// <summary>See <see cref="HandlerResultStore.Hold"/>.</summary>
+    public int HoldCount { get; set; }
+
     /// <summary>Why an event that has not been delivered will not run; null if it may.</summary>
     public string? Refusal { get; set; }
 
@@ -44,7 +53,7 @@ internal sealed class EventRuns(UserEvent userEvent)
 
     /// <summary>Results are still to come, and would be lost if the event were forgotten. The store finds
     /// its own events again.</summary>
-    public bool IsOpen => State == RunState.Waiting || RepeatCount > 0 || LacksUnstoredRuns;
+    public bool IsOpen => State == RunState.Waiting || RepeatCount > 0 || HoldCount > 0 || LacksUnstoredRuns;
 
     /// <summary>Runs that have ended and will not be retried.</summary>
     public int OverCount { get; private set; }

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
+using Serf.Cluster.Results.Failed;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 
@@ -44,6 +45,9 @@ internal sealed class HandlerLink : ILocalHandlers
     /// <summary>An extension that runs events sets this before the start.</summary>
     public IEventRunner? Runner { get; set; }
 
+    /// <summary>Null without an event store. The host sets this before the start.</summary>
+    public RepairResponder? Repairs { get; set; }
+
     bool ILocalHandlers.IsEmpty => Thread.Matcher.IsEmpty;
 
     /// <summary>Passes an event to all handlers that match, or to the <see cref="Runner"/>.</summary>
@@ -56,6 +60,7 @@ internal sealed class HandlerLink : ILocalHandlers
             return (runCount, WasMerging: false);
         }
 
+        Repairs?.OnDelivered(userEvent);
         bool isNew = Results.Delivered(userEvent, runCount);
         return (runCount, WasMerging: !isNew);
     }
@@ -107,7 +112,7 @@ internal sealed class HandlerLink : ILocalHandlers
 
                 Host.RunEnded(run);
             },
-            canWait: !isOwn && !Results.IsAsked);
+            canWait: !isOwn && !invocation.IsRepeat && !Results.IsAsked);
         if (invocation.IsStored || invocation.Grant is not null)
         {
             // On this thread, because runs also end after the node's. The store comes last: HandlerResultStore

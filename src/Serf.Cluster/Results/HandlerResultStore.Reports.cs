@@ -26,7 +26,8 @@ internal sealed partial class HandlerResultStore
     {
         RunState state = StateOf(entry, handling, isWaiting);
         EventId? disorder = state == RunState.Ended ? entry.Place?.OutOfOrderWith : null;
-        List<HandlerResult> results = entry.Results.FindAll(result => !_queues.Owns(result, handling));
+        List<HandlerResult> results =
+            RetryPlan.WithoutReplaced(entry.Results, handling).FindAll(result => !_queues.Owns(result, handling));
         if (state == RunState.Ended && entry.RunCount is null)
         {
             AddLostResults(results, handling);
@@ -34,7 +35,7 @@ internal sealed partial class HandlerResultStore
 
         return new(state, results)
         {
-            Unfinished = state == RunState.Waiting ? UnfinishedOf(results, handling) : "",
+            Unfinished = state == RunState.Waiting ? UnfinishedOf(entry, results, handling) : "",
             OutOfOrderWith = disorder,
             AllowsAnyOrder = disorder is not null && !entry.Event.Coalesce,
         };
@@ -68,10 +69,15 @@ internal sealed partial class HandlerResultStore
         }
     }
 
-    private static string UnfinishedOf(List<HandlerResult> results, EventHandling handling)
+    private static string UnfinishedOf(EventRuns entry, List<HandlerResult> results, EventHandling handling)
     {
         List<string> names =
             handling.Applications?.FindAll(name => !results.Exists(one => one.IsOver && one.Command == name)) ?? [];
+        if (names.Count == 0)
+        {
+            return handling.IsIdle && entry.State == RunState.Unknown ? EventReport.InLine : "";
+        }
+
         string shown = string.Join(", ", names.Take(UnfinishedCountMax));
         return names.Count > UnfinishedCountMax ? $"{shown} and {names.Count - UnfinishedCountMax} more" : shown;
     }
@@ -157,7 +163,7 @@ internal sealed partial class HandlerResultStore
             return handling.Count == 0 ? RunState.NoHandler : entry.State;
         }
 
-        if (entry.Results.Count > 0)
+        if (entry.Results.Count > 0 || entry.RepeatCount > 0)
         {
             return isWaiting ? RunState.Waiting : RunState.Ended;
         }

@@ -51,8 +51,7 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         }
 
         EventVersions versions = new(entry.Event, needsSignature: entry.Event.Admission is not null);
-        if (stored is not null && IsVersion(entry.Event) && retry.Number != entry.LastRetry
-            && entry.Results.Exists(static result => !result.IsSuccess))
+        if (stored is not null && IsVersion(entry.Event) && retry.Number != entry.LastRetry)
         {
             // The memory has neither the events before the agent's start, nor those long ago.
             stored.FindVersions(versions, Begin);
@@ -94,6 +93,18 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         Results = report.LastResults.ConvertAll(
             result => result.IsSuccess ? result : result with { Failure = rejection, Output = [] }),
     };
+
+    // A handler that has not run yet has no failure that could show the refusal.
+    private static EventReport Refused(EventReport report, List<HandlerResult> plan, string reason)
+    {
+        string refusal = FailureText.Refusal(reason);
+        EventReport rejected = Rejected(report, refusal);
+        return report.LastResults.Exists(static result => !result.IsSuccess) ? rejected : rejected with
+        {
+            State = RunState.Ended,
+            Results = [.. rejected.Results, plan[0] with { Failure = refusal, Attempt = 1 }],
+        };
+    }
 
     // Other events are each a task of their own.
     private static bool IsVersion(UserEvent userEvent) => userEvent.Coalesce || userEvent.Series != default;
@@ -157,41 +168,44 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
             return;
         }
 
-        List<HandlerResult> failures = report.LastResults.FindAll(
-            static result => !result.IsVerdict && result.Kind is not (FailureKind.None or FailureKind.ResultLost));
-        if (_queues.Contains(entry.Event.Id))
+        // A rollout chooses its nodes by what they have run, so only its failures are repeated.
+        bool isJob = _queues.Contains(entry.Event.Id);
+        bool isSingle = entry.Event is { IsPlain: true, Files: null or { IsFetchOnly: false } }
+            && entry.Event.Series == default;
+        List<HandlerResult> plan = RetryPlan.Of(entry.Results, handling, addsHandlers: isSingle);
+        if (isJob)
         {
-            failures.RemoveAll(result => _queues.Owns(result, handling));
+            plan.RemoveAll(result => _queues.Owns(result, handling));
         }
 
-        if (retry.Number == entry.LastRetry || report.State != RunState.Ended || failures.Count == 0)
+        bool isDue = retry.Number != entry.LastRetry && entry.RepeatCount == 0
+            && report.State is RunState.Ended or RunState.NotRun or RunState.NoHandler;
+        if (!isDue || plan.Count == 0)
         {
-            found(queueRejection is null ? report : Rejected(report, queueRejection));
+            // The old failure must not pass for the result of this retry.
+            bool lacksHandler = isDue && !isJob && RetryPlan.LastOf(entry.Results, handling).Exists(RetryPlan.IsFailure);
+            string? reason = queueRejection ?? (lacksHandler ? FailureText.Refusal(RetryPlan.NoHandler) : null);
+            found(reason is null ? report : Rejected(report, reason));
             return;
         }
 
         // Without its entry, the next copy of the request would start the handlers once more.
         if (_entries.GetValueOrDefault(entry.Event.Id) != entry)
         {
-            found(Rejected(report, FailureText.Refusal("the node is busy with too many events; retry later")));
+            found(Refused(report, plan, "the node is busy with too many events; retry later"));
             return;
         }
 
         Admission? admission = gate?.AdmitRetry(entry.Event, retry.Signature, clock.WallTime);
         if ((admission?.Rejection ?? Outdated(versions, report.IsJob)) is { } rejection)
         {
-            found(Rejected(report, FailureText.Refusal(rejection)));
+            found(Refused(report, plan, rejection));
             return;
         }
 
         node.ReviewRefused(entry.Event);
         entry.LastRetry = retry.Number;
-        entry.RepeatCount += failures.Count;
-        handlers.Repeat(entry.Event, failures, admission, missing: () =>
-        {
-            entry.RepeatCount--;
-            Settle(entry);
-        });
+        Repeat(entry, plan, admission);
 
         // The number is used up, so this only reports.
         handlers.Describe(entry.Event, later => RetryHandlers(entry, versions, later, retry, found));

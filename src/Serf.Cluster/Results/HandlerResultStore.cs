@@ -115,11 +115,6 @@ internal sealed partial class HandlerResultStore(
     public void Ended(UserEvent userEvent, HandlerResult result, bool isRepeat)
     {
         EventRuns entry = Add(userEvent);
-        if (isRepeat)
-        {
-            entry.RepeatCount--;
-        }
-
         // Most events of a queue get their entry only here. A request then needs no search of the store.
         if (result.Attempt == 1 && HasAllRunsInMemory(userEvent))
         {
@@ -136,6 +131,11 @@ internal sealed partial class HandlerResultStore(
         // no stored event, and the first request for a quick one comes after its run.
         bool dropsOutput = _entries.Count > 2 * Limits.HistoryCountMax && !entry.IsStored && !IsAwaited(entry);
         entry.Add(dropsOutput ? result with { Output = [] } : result);
+        if (isRepeat)
+        {
+            EndRepeat(entry, result.IsSuccess ? null : result.Failure);
+        }
+
         Settle(entry);
         Announce(userEvent);
     }

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
+using Serf.Cluster.Results.Failed;
 using Serf.Cluster.Results.Output;
 using Serf.Primitives;
 using Serf.Swim.PushPull;
@@ -22,6 +23,7 @@ internal sealed class ResultParts : INodeExtension
         _members = parts.Members;
         Router = new ResultRouter(_node, _members, new MemberSender(_node, parts.Peers));
         Outputs = new OutputExchange(_node, _members, parts.Peers, Router);
+        Repairs = new RepairExchange(_node, _members, parts.Peers);
         Collector = new ResultCollector(
             _node, _members, parts.Membership, parts.EventState, parts.Peers, Router, files, Outputs,
             parts.Events.Stored?.Writer, Answerers);
@@ -34,6 +36,8 @@ internal sealed class ResultParts : INodeExtension
     public ResultResponder Responder => Collector.Responder;
 
     public OutputExchange Outputs { get; }
+
+    public RepairExchange Repairs { get; }
 
     /// <summary>An extension may add to this, and set the next two, while it is constructed.</summary>
     public List<IProbeAnswerer> Answerers { get; } = [];
@@ -48,7 +52,8 @@ internal sealed class ResultParts : INodeExtension
     public NodePart[] PartsAfterStore => [Outputs];
 
     public bool Owns(SerfMessageType type) => type is SerfMessageType.ResultRequest or SerfMessageType.ResultResponse
-        or SerfMessageType.OutputRequest or SerfMessageType.OutputResponse or SerfMessageType.Indirect;
+        or SerfMessageType.OutputRequest or SerfMessageType.OutputResponse or SerfMessageType.Indirect
+        or SerfMessageType.RepairRequest;
 
     public bool IsOnlyForOwnCluster(SerfMessageType type) => false;
 
@@ -70,6 +75,8 @@ internal sealed class ResultParts : INodeExtension
                 OnAsked(asked.Id, _node.Swim.Now, call.Stream);
                 Collector.HandleRequest(asked, relay: null, call);
                 return true;
+            case SerfMessageType.RepairRequest:
+                return Repairs.HandleCall(body, call.Stream);
             default:
                 return false;
         }

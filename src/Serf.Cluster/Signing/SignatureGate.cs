@@ -239,9 +239,14 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     /// <summary>Checks a request to rerun the failed handlers of an event.</summary>
     /// <inheritdoc cref="Admit(UserEvent, long)"/>
     public Admission? AdmitRetry(UserEvent userEvent, Signature? signature, long wallTime) =>
-        _signers.Of(userEvent.Name) is not { } signers ? null
+        AdmitRetry(userEvent.Name, RetryOf(userEvent.Id), signature, wallTime);
+
+    /// <summary>Checks a request to rerun handlers for events of a name.</summary>
+    /// <inheritdoc cref="Admit(UserEvent, long)"/>
+    public Admission? AdmitRetry(ByteString name, in SignedContent content, Signature? signature, long wallTime) =>
+        _signers.Of(name) is not { } signers ? null
         : signature is null ? new(null, FailureText.UnsignedRetry)
-        : Admit(signers, signature, RetryOf(userEvent.Id), EventStore.NoPosition, wallTime);
+        : Admit(signers, signature, content, EventStore.NoPosition, wallTime);
 
     public static SignedContent RetryOf(EventId id) =>
         new(SignedKind.Retry, ByteString.FromText(id.ToString()));

@@ -35,6 +35,35 @@ internal sealed partial class EventStore
         return found;
     }
 
+    /// <summary>Finds the runs of handlers for many events, and reads each block of times only once.</summary>
+    /// <returns>An entry for each ID, with the runs in their order.</returns>
+    public Dictionary<EventId, List<HandlerResult>> FindResults(List<EventId> ids)
+    {
+        Dictionary<EventId, List<HandlerResult>> found = [];
+        SortedDictionary<ulong, uint> slices = [];
+        foreach (EventId id in ids)
+        {
+            found[id] = [];
+            ulong block = BlockChecksums.BlockOf(id.Time);
+            slices[block] = slices.GetValueOrDefault(block) | StoreSegment.SliceOf(id.Time);
+        }
+
+        foreach ((ulong block, uint wanted) in slices)
+        {
+            _chunks.Visit(block, block, (in StoreRecord record, ulong _) =>
+            {
+                if (AuxiliaryRecords.TryRead(record, out EventId id, out VarintReader parts)
+                    && BlockChecksums.BlockOf(id.Time) == block && found.TryGetValue(id, out List<HandlerResult>? runs)
+                    && HandlerResult.Read(ref parts) is { } result && !parts.IsDamaged)
+                {
+                    runs.Add(result);
+                }
+            }, slices: wanted);
+        }
+
+        return found;
+    }
+
     /// <param name="visit">Receives the events of that name since this one, or its rollout, and some before.</param>
     /// <returns>The last event that outdates this one and that a handler has run for; null for none.</returns>
     public EventId? FindNewerRun(UserEvent userEvent, Action<UserEvent> visit)

@@ -4,6 +4,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Persistence;
 using Serf.Cluster.Results;
+using Serf.Cluster.Results.Failed;
 using Serf.Cluster.Signing;
 using Serf.Hosts.History;
 using Serf.Jobs.Rpc;
@@ -71,7 +72,14 @@ internal abstract class AgentHost : NodeHost, IOnceHost, IHandlerLinkHost
         }
 
         Store.Events.Synced = Handlers.OnStoreSynced;
-        Store.Events.Dropped = start => Handlers.Do(scheduler => scheduler.OnStoreDropped(start));
+        FailedEvents failed = new(state.Directory, Store.Run, Log, Store.Events.Start, Store.Events.End);
+        Node.Results.Repairs.Responder = Link.Repairs = new RepairResponder(Node, Link, Store, failed, Gate!, Log);
+        Link.Results.OnMended = Link.Repairs.OnMended;
+        Store.Events.Dropped = start =>
+        {
+            failed.OnStoreDropped(start);
+            Handlers.Do(scheduler => scheduler.OnStoreDropped(start));
+        };
         Store.Events.FirstNeeded = () => Handlers.FirstNeeded;
         if (state.Records is { } records)
         {

@@ -10,6 +10,7 @@ using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
+using Serf.Cluster.Results.Failed;
 using Serf.Cluster.Rpc;
 using Serf.Cluster.Signing;
 using Serf.Coordinates;
@@ -314,6 +315,24 @@ internal class ClientApi(AgentHost host) : IClientAgent
         ByteString only = ByteString.FromText(request.Node ?? "");
         return _node.BeginRunWatch(
             id, request.Follow, retry, request.OutputSize, limit, sink, host.Now, only, patience);
+    }
+
+    string? IClientAgent.Repair(RepairRequest request, string origin, Action<List<RepairAnswer>> found)
+    {
+        // The node would ask nobody but itself.
+        if (host.Joins.NotReadyReason is { } notReadyReason)
+        {
+            return RpcErrors.OfNotReady(notReadyReason);
+        }
+
+        if (request.Action != RepairAction.List)
+        {
+            string verb = request.Action == RepairAction.Retry ? "retry" : "discard";
+            string subject = request.Name.IsEmpty ? $"{request.Id}" : $"{request.Name}";
+            host.Log.Write(LogLevel.Info, $"agent: Request {origin} to {verb} failed events {subject}");
+        }
+
+        return _node.Results.Repairs.Ask(request, _node.MembersWithOverdue(host.Now), found);
     }
 
     void IClientAgent.ReadHistory(HistoryRequest request, IHistorySink sink) =>

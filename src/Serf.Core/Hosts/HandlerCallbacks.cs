@@ -39,8 +39,15 @@ internal class HandlerCallbacks(AgentHost host) : IJobObserver
     {
     }
 
-    public virtual void Ended(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver) =>
+    public virtual void Ended(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver)
+    {
+        if (isOver)
+        {
+            host.Link.Repairs?.Failed.Record(invocation, outcome);
+        }
+
         OnEnded(invocation, command, outcome, isOver);
+    }
 
     public void CommandEnded(HandlerInvocation invocation, string command, in RunOutcome outcome) =>
         OnEnded(invocation, command, outcome, isOver: true);

@@ -20,6 +20,7 @@ internal static class HttpRoutes
             .. new MonitorEndpoints(agent, metrics).Routes(),
             .. new MemberEndpoints(agent, feeds).Routes(),
             .. new EventEndpoints(agent, feeds, gate, open).Routes(),
+            .. new RepairEndpoints(agent, gate).Routes(),
             .. new ControlEndpoints(agent, gate).Routes(),
             .. new QueueEndpoints(agent, gate, open).Routes(),
             .. new KeptEndpoints(agent).Routes(),

@@ -11,4 +11,10 @@ internal sealed record AlarmReport(List<Alarm> Alarms, List<string> Unanswered)
 
     /// <summary>Those of <see cref="KeptNotices"/>, and the one of the kind <see cref="Alarm.Voters"/>.</summary>
     public List<Alarm> Notices { get; init; } = [];
+
+    /// <summary>In the order of the nodes.</summary>
+    public List<FailedCount> FailedEvents { get; init; } = [];
+
+    /// <inheritdoc cref="FailedEvents"/>
+    public List<Backlog> Backlogs { get; init; } = [];
 }

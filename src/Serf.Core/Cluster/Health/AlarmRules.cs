@@ -40,8 +40,11 @@ internal sealed class AlarmRules(
             Turns.Stopped.FindAll(name => !notices.Exists(one => one.Kind == Alarm.Trial && one.Name == $"{name}"));
         List<Alarm> failedJobs =
             [.. OnceAlarms.FailedJobs(summaries.Values.SelectMany(static one => one.OnceEnds), now)];
-        return new([.. alarms, .. failedJobs, .. new FaultAlarms(members, summaries).List(failedJobs)], unanswered)
+        FaultAlarms faults = new(members, summaries);
+        return new([.. alarms, .. failedJobs, .. faults.List(failedJobs)], unanswered)
         {
+            FailedEvents = faults.FailedEvents(),
+            Backlogs = faults.Backlogs(),
             Turns = Turns with { Stopped = stopped },
             Notices = [.. notices, .. OnceAlarms.TwoVoters(summaries.Values.Select(static one => one.VoterPair))],
         };

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster.Members;
 using Serf.Jobs.Alarms;
 using Serf.Once;
@@ -36,8 +37,22 @@ internal sealed class FaultAlarms(List<MemberInfo> members, SortedDictionary<str
             }
         }
 
-        return alarms.ConvertAll(Word);
+        List<FailedCount> failedEvents = FailedEvents();
+        return alarms.ConvertAll(alarm => Word(alarm, failedEvents));
     }
+
+    public List<FailedCount> FailedEvents() =>
+    [
+        .. summaries.SelectMany(static one => one.Value.Faults
+            .Where(static fault => fault is { Kind: Alarm.HandlerFailed, EventCount: > 0 })
+            .Select(fault => new FailedCount(one.Key, fault.Name, fault.EventCount))),
+    ];
+
+    public List<Backlog> Backlogs() =>
+    [
+        .. summaries.Where(static one => one.Value.Backlog is not null)
+            .Select(static one => one.Value.Backlog! with { Node = one.Key }),
+    ];
 
     private static void Add(List<Alarm> alarms, NodeFault fault, string node)
     {
@@ -52,7 +67,7 @@ internal sealed class FaultAlarms(List<MemberInfo> members, SortedDictionary<str
         }
     }
 
-    private static Alarm Word(Alarm alarm)
+    private static Alarm Word(Alarm alarm, List<FailedCount> failedEvents)
     {
         string nodes = NameList.Of(alarm.Nodes, NameCountMax);
         string verb = alarm.Nodes.Count == 1 ? "is" : "are";
@@ -70,6 +85,11 @@ internal sealed class FaultAlarms(List<MemberInfo> members, SortedDictionary<str
                 With($"The application for {alarm.Name} does not listen on {nodes}", Remedies.OfUnreachableHandler),
             Alarm.EventsLost => With($"Events were lost on {nodes}", Remedies.OfLostEvents),
             Alarm.HandlerHangs => With($"The handler for {alarm.Name} hangs on {nodes}", Remedies.OfHangingHandler),
+            Alarm.HandlerBehind =>
+                With($"The handler for {alarm.Name} is far behind on {nodes}", Remedies.OfHandlerBehind),
+            Alarm.HandlerFailed when failedEvents.FindAll(one => one.Name == alarm.Name) is [_, ..] counts => With(
+                $"A handler for {alarm.Name} has failed on {nodes}: {TextOf(counts, alarm.Nodes.Count)}",
+                Remedies.OfFailedEvents(alarm.Name)),
             Alarm.HandlerFailed =>
                 With($"A handler for {alarm.Name} has failed on {nodes}", Remedies.OfFailedHandler(alarm.Id)),
 
@@ -79,6 +99,11 @@ internal sealed class FaultAlarms(List<MemberInfo> members, SortedDictionary<str
 
         Alarm With(string text, string remedy) => alarm with { Text = text, Remedy = remedy };
     }
+
+    private static string TextOf(List<FailedCount> counts, int nodeCount) => NameList.Of(
+        counts.ConvertAll(one =>
+            (one.Count == 1 ? "1 event" : $"{one.Count} events") + (nodeCount > 1 ? $" on {one.Node}" : "")),
+        NameCountMax);
 
     private bool IsServer(string node) =>
         members.Exists(member => member.Lifetime == NodeLifetime.Lasting && $"{member.Name}" == node);

@@ -18,6 +18,9 @@ internal sealed class NodeSummaries(SerfNode node) : IProbeAnswerer
     /// <summary>Returns what the host finds wrong with itself.</summary>
     public Func<List<NodeFault>> FindFaults { get; set; } = static () => [];
 
+    /// <summary>Returns <see cref="NodeSummary.Backlog"/>.</summary>
+    public Func<Backlog?> FindBacklog { get; set; } = static () => null;
+
     /// <summary>It stays empty unless the host offers it as <see cref="IOnceHost.OnceResults"/>.</summary>
     public OnceResults Once { get; } = new();
 
@@ -71,6 +74,7 @@ internal sealed class NodeSummaries(SerfNode node) : IProbeAnswerer
         List<OnceJob> jobs = Once.Jobs.List(now);
         List<NodeFault> refusals = node.Jobs.PayloadRefusals.List(clock.Now)
             .ConvertAll(static refusal => new NodeFault(Alarm.QueueFilesFull, refusal.Key, refusal.Value));
+        List<NodeFault> failedEvents = node.Results.Repairs.Responder?.Failed.Faults() ?? [];
         return new(records.Records, ends, node.NewSince)
         {
             MayLackRecords = records.MayLackRecords,
@@ -82,7 +86,8 @@ internal sealed class NodeSummaries(SerfNode node) : IProbeAnswerer
             HasSettled = Math.Abs(now - node.LocalMember.Since) > RunRecorder.RecentMilliseconds,
             UsesOnce = jobs.Count > 0 || ends.Count > 0 || node.Once.HasKeys,
             TimelyJobs = OnceTimeliness.Timely(jobs, now),
-            Faults = [.. refusals, .. FindFaults(), .. OnceTimeliness.Overdue(jobs, now)],
+            Faults = [.. refusals, .. FindFaults(), .. OnceTimeliness.Overdue(jobs, now), .. failedEvents],
+            Backlog = FindBacklog(),
         };
     }
 }

@@ -25,6 +25,7 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
     private const ulong VoterType = 6;
     private const ulong StateType = 7;
     private const ulong FaultType = 8;
+    private const ulong BacklogType = 9;
 
     private const ulong StoppingFlag = 1;
     private const ulong SettledFlag = 2;
@@ -41,6 +42,9 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
 
     /// <summary>The most important first.</summary>
     public List<NodeFault> Faults { get; init; } = [];
+
+    /// <summary>Null if no event waits for a handler.</summary>
+    public Backlog? Backlog { get; init; }
 
     /// <summary>The result is a summary, but perhaps not a whole one.</summary>
     public static bool IsIn(IReadOnlyList<HandlerResult> results) => results is [{ Command: ResultName }];
@@ -90,6 +94,10 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
             else if (type == FaultType)
             {
                 summary.Faults.Add(NodeFault.Read(ref fields));
+            }
+            else if (type == BacklogType)
+            {
+                summary = summary with { Backlog = Backlog.Read(ref fields) };
             }
 
             if (fields.IsDamaged)
@@ -176,6 +184,11 @@ internal sealed record NodeSummary(List<RecordSummary> Records, List<OnceEnd> On
         }
 
         Append(StateType, entry, output, Limits.RunOutputSizeMax);
+        if (Backlog is not null)
+        {
+            Backlog.Write(entry);
+            Append(BacklogType, entry, output, Limits.RunOutputSizeMax);
+        }
 
         // Leaves room for the records.
         int sizeMax = Math.Min(output.Length + (Limits.RunOutputSizeMax / 4), Limits.RunOutputSizeMax);

@@ -13,6 +13,8 @@ internal record struct AlarmsReply(IReadOnlyList<RpcAlarm> Alarms, IReadOnlyList
     private IReadOnlyList<RpcTurn>? _turns;
     private IReadOnlyList<ByteString>? _stopped;
     private IReadOnlyList<RpcAlarm>? _notices;
+    private IReadOnlyList<RpcNodeCount>? _failedEvents;
+    private IReadOnlyList<RpcNodeCount>? _backlogs;
 
     public static AlarmsReply Of(AlarmReport report) => new(
         report.Alarms.ConvertAll(RpcAlarm.Of), report.Unanswered.ConvertAll(ByteString.FromText))
@@ -20,6 +22,8 @@ internal record struct AlarmsReply(IReadOnlyList<RpcAlarm> Alarms, IReadOnlyList
         _turns = report.Turns.Claims.ConvertAll(static claim => new RpcTurn(claim.ToBytes(), claim.Node)),
         _stopped = report.Turns.Stopped,
         _notices = report.Notices.ConvertAll(RpcAlarm.Of),
+        _failedEvents = report.FailedEvents.ConvertAll(static one => new RpcNodeCount(one.Node, one.Name, one.Count)),
+        _backlogs = report.Backlogs.ConvertAll(static one => new RpcNodeCount(one.Node, one.Events, one.WaitingCount)),
     };
 
     public readonly AlarmReport ToReport() => new(
@@ -28,14 +32,25 @@ internal record struct AlarmsReply(IReadOnlyList<RpcAlarm> Alarms, IReadOnlyList
     {
         Turns = new([.. (_turns ?? []).Select(static turn => turn.ToClaim()).OfType<TurnClaim>()], [.. _stopped ?? []]),
         Notices = [.. (_notices ?? []).Select(static notice => notice.ToAlarm())],
+        FailedEvents = [.. (_failedEvents ?? []).Select(static one => new FailedCount(one.Node, one.Name, one.Count))],
+        Backlogs = [.. (_backlogs ?? []).Select(static one => new Backlog(one.Name, one.Count, one.Node))],
     };
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Alarms = fields.Records(0, "Alarms"u8, Alarms);
+        if (fields.Includes(_backlogs is { Count: > 0 }))
+        {
+            _backlogs = fields.Records(6, "Backlogs"u8, _backlogs ?? []);
+        }
 
         // Without it, a client of 2.0 adds alarms about members itself.
         _ = fields.Flag(5, "CoversMembers"u8, true, isOptional: true);
+        if (fields.Includes(_failedEvents is { Count: > 0 }))
+        {
+            _failedEvents = fields.Records(7, "FailedEvents"u8, _failedEvents ?? []);
+        }
+
         if (fields.Includes(_notices is { Count: > 0 }))
         {
             _notices = fields.Records(4, "Notices"u8, _notices ?? []);

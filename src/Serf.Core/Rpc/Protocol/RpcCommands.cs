@@ -55,6 +55,11 @@ internal static class RpcCommands
     public static readonly RpcCommand Dashboard = new("dashboard", RpcResponseForm.Body) { IsReadOnly = true };
     public static readonly RpcCommand Alarms = new("alarms", RpcResponseForm.Body) { IsReadOnly = true };
 
+    /// <summary>As <see cref="Repair"/>, but it only lists.</summary>
+    public static readonly RpcCommand<RpcRepairRequest> FailedEvents =
+        new("failed-events", RpcResponseForm.Body) { IsReadOnly = true };
+    public static readonly RpcCommand<RpcRepairRequest> Repair = new("repair", RpcResponseForm.Body);
+
     /// <summary>The bytes of header and body. The largest payload of a job leaves room for name and target.</summary>
     /// <param name="command">Null if it is unknown.</param>
     public static int RequestSizeMaxOf(RpcCommand? command) =>

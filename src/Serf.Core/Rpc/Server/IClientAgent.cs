@@ -8,6 +8,7 @@ using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
+using Serf.Cluster.Results.Failed;
 using Serf.Cluster.Rpc;
 using Serf.Coordinates;
 using Serf.Deploys;
@@ -185,6 +186,12 @@ internal interface IClientAgent : IJobsHost
     /// names of those that were in memory, and with the command's queues.
     /// </param>
     void SkipHandler(string command, Action<long?, EventCounts, List<ByteString>> onCompleted);
+
+    /// <summary>Lists, retries or discards the failed events of the selected nodes.</summary>
+    /// <param name="origin">Who asks, for the log.</param>
+    /// <inheritdoc cref="RepairExchange.Ask"/>
+    string? Repair(RepairRequest request, string origin, Action<List<RepairAnswer>> found) =>
+        "this agent keeps no failed events";
 
     /// <summary>A client is too slow: an event, a log line or an answer was not sent to it.</summary>
     void RecordDropped()

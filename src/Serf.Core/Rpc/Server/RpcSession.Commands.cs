@@ -4,6 +4,7 @@ using Serf.Cluster;
 using Serf.Cluster.Health;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
+using Serf.Cluster.Results.Failed;
 using Serf.Cluster.Rpc;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -85,7 +86,25 @@ internal sealed partial class RpcSession
             static session => session._agent.FindAlarms(
                 session.Begin<AlarmReport>(report => session.Reply("", AlarmsReply.Of(report))))
         },
+        { RpcCommands.FailedEvents, static (session, request) => session.Repair(request, mayChange: false) },
+        { RpcCommands.Repair, static (session, request) => session.Repair(request, mayChange: true) },
     };
+
+    private void Repair(RpcRepairRequest body, bool mayChange)
+    {
+        if (RepairRequest.Read(body.Request) is not { } request || (request.Action != RepairAction.List && !mayChange))
+        {
+            Reply("the request is not valid", new RepairReply([]));
+            return;
+        }
+
+        Action<(string? Error, List<RepairAnswer> Answers)> end =
+            Begin<(string? Error, List<RepairAnswer> Answers)>(one => Reply(one.Error, RepairReply.Of(one.Answers)));
+        if (_agent.Repair(request, "over RPC", answers => end((null, answers))) is { } refusal)
+        {
+            end((refusal, []));
+        }
+    }
 
     private void ChangeTags(TagsRequest request)
     {

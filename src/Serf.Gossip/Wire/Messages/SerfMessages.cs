@@ -363,6 +363,8 @@ internal enum SerfMessageType : byte
     TreeReceipt = 227,
     CopyRequest = 228,
     CopyResponse = 229,
+    RepairRequest = 230,
+    RepairResponse = 231,
 }
 
 /// <summary>

@@ -1,7 +1,9 @@
 using System;
 using Serf.Agent.Files;
 using Serf.Agent.Lifecycle;
+using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Results.Failed;
 using Serf.Hosts;
 using Serf.Jobs.Handlers;
 using Serf.Primitives.Diagnostics;
@@ -32,7 +34,8 @@ internal sealed class ProgramCallbacks(ProgramHost program, Action<Action> runOn
             program.Http?.Runs.Add(command, outcome, isRetriedJob: invocation.Lease is not null && !isOver);
         }
 
-        if (!outcome.IsFetched && isOver && invocation.Lease is null)
+        bool isKept = invocation.Event is UserEvent userEvent && FailedEvents.Covers(userEvent);
+        if (!outcome.IsFetched && isOver && invocation.Lease is null && !isKept)
         {
             program.HandlerFailures.Record(invocation.Event, command, outcome.Failure);
         }

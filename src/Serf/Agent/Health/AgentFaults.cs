@@ -35,12 +35,13 @@ internal sealed class AgentFaults(ProgramHost host, LiveSettings settings, Agent
     {
         host.Loop.Add(this);
         host.Node.Summaries.FindFaults = Find;
+        host.Node.Summaries.FindBacklog = FindBacklog;
     }
 
     public void Advance(Instant now)
     {
-        ulong lostCount =
-            host.Node.LostEventCount + host.Node.Jobs.WorkQueue.LostCount + (ulong)host.Handlers.DroppedCount;
+        ulong lostCount = host.Node.LostEventCount + host.Node.Jobs.WorkQueue.LostCount
+            + (ulong)(host.Handlers.DroppedCount + (host.Link.Repairs?.Failed.LostCount ?? 0));
         _trends.RecordLostEvents(lostCount, host.Node.RecoveredEventCount, now);
         if (now >= NextDeadline)
         {
@@ -57,6 +58,19 @@ internal sealed class AgentFaults(ProgramHost host, LiveSettings settings, Agent
         List<string> waiting =
             handlers.FindAll(other => other.Holder == hanging.Command).ConvertAll(static other => other.Events);
         return waiting.Count == 0 ? Reason : $"{Reason}, and holds up {NameList.Of(waiting, WaitingShownMax)}";
+    }
+
+    private Backlog? FindBacklog()
+    {
+        long count = 0;
+        HandlerState furthest = default;
+        foreach (HandlerState handler in host.Handlers.List())
+        {
+            count += handler.Waiting;
+            furthest = handler.Waiting > furthest.Waiting ? handler : furthest;
+        }
+
+        return count == 0 ? null : new Backlog(furthest.Events, count);
     }
 
     /// <returns>The most important first.</returns>
@@ -88,6 +102,11 @@ internal sealed class AgentFaults(ProgramHost host, LiveSettings settings, Agent
             if (handler.Outage is { } outage && Environment.TickCount64 - outage.Since > OutageMillisecondsMax)
             {
                 faults.Add(new(Alarm.HandlerUnreachable, handler.Events, outage.Reason));
+            }
+
+            if (handler.Waiting > 0 && handler.Needs?.From < host.Node.SafeFrom)
+            {
+                faults.Add(new(Alarm.HandlerBehind, handler.Events, "its backlog takes half of the event store"));
             }
         }
 

@@ -11,8 +11,9 @@ using Serf.Primitives;
 namespace Serf.Agent.Health;
 
 /// <summary>
-/// The recent failures of handlers that no other alarm shows. One counts for ten minutes, or until the same command has
-/// succeeded for the same name and payload. Any thread.
+/// The recent failures of handlers for what no store keeps: member events, queries, and the user events of a node
+/// without a store. One counts for ten minutes, or until the same command has succeeded for the same name and payload.
+/// Any thread.
 /// </summary>
 internal sealed class HandlerFailures
 {

@@ -259,6 +259,8 @@ internal static class MessageDecoder
             SerfMessageType.PieceResponse => ("filePiece", ReadFilePiece(message, decoded)),
             SerfMessageType.CopyRequest => ("copyRequest", ReadOwn(type, body, decoded)),
             SerfMessageType.CopyResponse => ("copyResponse", ReadOwn(type, body, decoded)),
+            SerfMessageType.RepairRequest => ("repairRequest", ReadOwn(type, body, decoded)),
+            SerfMessageType.RepairResponse => ("repairResponse", ReadOwn(type, body, decoded)),
             SerfMessageType.Call => ("call", ReadOwn(type, body, decoded, depth)),
             SerfMessageType.EventBatch => ("eventBatch", ReadOwn(type, body, decoded)),
             SerfMessageType.KeptTable => ("keptTable", ReadOwn(type, body, decoded)),
@@ -493,7 +495,8 @@ internal static class MessageDecoder
             SerfMessageType.EventBatch => ReadBatch(body),
             SerfMessageType.TreeEvent => ReadTreeEvent(body, depth),
             SerfMessageType.TreeReceipt => ReadTreeReceipt(body),
-            SerfMessageType.KeptTable or SerfMessageType.CopyRequest or SerfMessageType.CopyResponse =>
+            SerfMessageType.KeptTable or SerfMessageType.CopyRequest or SerfMessageType.CopyResponse
+                or SerfMessageType.RepairRequest or SerfMessageType.RepairResponse =>
                 [new("Size", (long)body.Length)],
             SerfMessageType.PieceRequest when PieceRequest.Read(body) is { } request =>
             [

@@ -38,7 +38,12 @@ internal sealed class EventCall(
     /// <summary>Null before <see cref="OpenFiles"/>, and without <c>-file</c>.</summary>
     public FileUpload? Upload { get; private set; }
 
-    public RpcClient Client() => sharedClient(options.Retry.IsSet ? "Error retrying event: " : "Error sending event: ");
+    public RpcClient Client() => sharedClient(options switch
+    {
+        { Repair.IsWanted: true } => "Error asking about failed events: ",
+        { Retry.IsSet: true } => "Error retrying event: ",
+        _ => "Error sending event: ",
+    });
 
     public EventRequest Request()
     {

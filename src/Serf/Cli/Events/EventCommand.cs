@@ -39,7 +39,7 @@ internal sealed class EventCommand(FlagSet flags, Func<FlagSet, EventExtension[]
 
         // Only for a person, because the input of a script is usually a loop's or a handler's own.
         if (context.IsErrorTerminal && _options.Payload is null && !_options.Stdin.Value && !_options.Retry.IsSet
-            && !new WaitingInput(context.InputDescriptor).HasEnded(TimeSpan.Zero)
+            && !_options.Repair.IsWanted && !new WaitingInput(context.InputDescriptor).HasEnded(TimeSpan.Zero)
             && !SecretText.TakesStdin(context, Words, sendsAll: false))
         {
             Hint.Write(context, "stdin was not read; to send a file as one payload, run: "
@@ -59,6 +59,11 @@ internal sealed class EventCommand(FlagSet flags, Func<FlagSet, EventExtension[]
         };
         _options.Read(context);
         Array.ForEach(_extensions, extension => extension.Imply(_options));
+        if (_options.Repair.IsWanted)
+        {
+            return _options.Repair.Run(call);
+        }
+
         _options.Check(context, Words);
         Array.ForEach(_extensions, extension => extension.Check(call));
         using SigningKey? key =

@@ -38,6 +38,8 @@ internal sealed class EventFlags(FlagSet flags)
 
     public SignFlag Sign { get; } = new(flags);
 
+    public RepairFlags Repair { get; } = new(flags);
+
     public string Name { get; private set; } = "";
 
     public string? Payload { get; private set; }
@@ -118,8 +120,10 @@ internal sealed class EventFlags(FlagSet flags)
     {
         switch (flags.Arguments)
         {
-            case [] when Retry.IsSet:
+            case [] when Retry.IsSet || Repair.IsOfOneEvent:
                 break;
+            case [_, ..] when Repair.IsOfOneEvent:
+                throw Command.Misuse("-cancel cannot be used with an event name.");
             case [_, ..] when Retry.IsSet:
                 throw Command.Misuse("-retry cannot be used with an event name.");
             case []:

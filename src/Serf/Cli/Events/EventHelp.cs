@@ -49,12 +49,14 @@ internal static class EventHelp
           -expect=NUMBER            How many nodes must succeed with -wait or -batch: a
                                     number or a percentage, such as 5 or 90%. "alive"
                                     ignores nodes that were already down. Default: 100%.
-          -retry=ID                 Retry an earlier event on the nodes where it failed,
-                                    and wait. Does not send a new event. Default: none.
+          -retry=ID                 Retry an earlier event wherever it has not
+                                    succeeded, and wait. Sends no event. Default: none.
           -print-id                 Print only the ID of the event or job, for scripts.
                                     Default: false.
           -format=text|json         Output format; json prints one object per line.
                                     Default: text.
+
+        {{RepairFlags.Help}}
 
           Many events or jobs:
           -stdin                    Send one uncoalesced event for each line of stdin,
@@ -81,6 +83,9 @@ internal static class EventHelp
           Purge a page from all caches, and see where that fails:
 
           $ serf event -wait purge /index.html
+
+          After fixing a handler, run the events for which it has failed:
+            $ serf event -retry-failed purge
 
           Watch the output of a handler on all nodes:
             $ serf event -follow reindex

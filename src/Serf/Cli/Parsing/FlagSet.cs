@@ -24,6 +24,9 @@ internal sealed class FlagSet
     /// <summary>Names in the order in which they were added.</summary>
     public IReadOnlyCollection<string> Names => _flags.Keys;
 
+    /// <summary>The names of the flags on the command line.</summary>
+    public List<string> Given { get; } = [];
+
     /// <summary>The values of the flags that take a key or a token.</summary>
     public List<string> Secrets { get; } = [];
 
@@ -203,6 +206,7 @@ internal sealed class FlagSet
         {
             flag.Value = read(flag.Value, text);
             flag.IsSet = true;
+            Given.Add(name);
         }));
         return flag;
     }

@@ -12,6 +12,7 @@ using Serf.Cluster.Files;
 using Serf.Cluster.History;
 using Serf.Cluster.Marks;
 using Serf.Cluster.Members;
+using Serf.Cluster.Results.Failed;
 using Serf.Cluster.Rpc;
 using Serf.Cluster.Signing;
 using Serf.Deploys;
@@ -320,6 +321,9 @@ internal sealed class SignFlag(FlagSet flags)
     public byte[]? SignRetry(string id) => EventId.TryParse(id, out EventId parsed)
         ? Sign(SignatureGate.RetryOf(parsed), Signature.RequestLimit)?.Bytes.ToArray()
         : null;
+
+    /// <returns>Null without a key.</returns>
+    public Signature? SignRetry(RepairRequest request) => Sign(request.Content, Signature.RequestLimit);
 
     // Asking ssh for its agent starts a process, so that waits until a signature is needed.
     private static bool MayHaveKey(CliContext context) => context.UsesSsh() || SourceAtHand(context) is not null;

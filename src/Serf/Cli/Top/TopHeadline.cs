@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
 using Serf.Cli.Formatting;
+using Serf.Cluster.Health;
 using Serf.Cluster.Rpc;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives.Text;
@@ -77,9 +78,24 @@ internal static class TopHeadline
 
         if (state.Handlers is not null)
         {
-            text += $", {state.WaitingCount} waiting for handlers";
+            text += ", " + BacklogOf(state);
         }
 
         return text;
+    }
+
+    // The agent's own list is newer than its summary.
+    private static string BacklogOf(TopState state)
+    {
+        List<Backlog> others = state.Alarms?.Backlogs.FindAll(one => one.Node != state.Node) ?? [];
+        long count = state.WaitingCount + others.Sum(static one => one.WaitingCount);
+        if (others.MaxBy(static one => one.WaitingCount) is not { } longest)
+        {
+            return $"{count} waiting for handlers";
+        }
+
+        string node = VisibleText.Of(longest.WaitingCount > state.WaitingCount ? longest.Node : state.Node);
+        long most = long.Max(longest.WaitingCount, state.WaitingCount);
+        return $"{count} waiting for handlers{(most == count ? "" : $", {most} of them")} on {node}";
     }
 }

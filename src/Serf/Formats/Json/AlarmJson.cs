@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Cluster.Health;
 using Serf.Deploys.Formats;
@@ -21,7 +22,29 @@ internal static class AlarmJson
             json.Key("stopped"u8).Texts(report.Turns.Stopped.ConvertAll(static name => name.ToString()));
         }
 
+        AddList(json, "failed_events"u8, report.FailedEvents, one =>
+            json.Text("name"u8, one.Name).Text("node"u8, one.Node).Number("count"u8, one.Count));
+        AddList(json, "backlogs"u8, report.Backlogs, one =>
+            json.Text("node"u8, one.Node).Text("events"u8, one.Events).Number("waiting"u8, one.WaitingCount));
         return TurnJson.AddField(json, report.Turns.Claims);
+    }
+
+    private static void AddList<T>(JsonWriter json, ReadOnlySpan<byte> key, List<T> items, Action<T> addFields)
+    {
+        if (items.Count == 0)
+        {
+            return;
+        }
+
+        json.Key(key).BeginArray();
+        foreach (T item in items)
+        {
+            json.BeginObject();
+            addFields(item);
+            json.EndObject();
+        }
+
+        json.EndArray();
     }
 
     private static JsonWriter Write(JsonWriter json, List<Alarm> alarms)

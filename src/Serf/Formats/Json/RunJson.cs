@@ -45,6 +45,7 @@ internal static class RunJson
         _ = report.Signer.Length > 0 ? json.Text("signer"u8, report.Signer) : json;
         _ = report is { IsJob: true, State: RunState.Ended } ? json.Key("job"u8).Bool(true) : json;
         _ = report.Fetched is { } fetched ? json.Number("fetched_percent"u8, fetched / 10) : json;
+        _ = report.IsInLine ? json.Key("waiting"u8).Bool(true) : json;
         _ = kept is null ? json : json.Text("kept"u8, kept);
         _ = isCutOff ? json.Key("cut_off"u8).Bool(true) : json;
         if (report.Holder is { } holder)

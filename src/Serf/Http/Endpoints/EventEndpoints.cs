@@ -181,7 +181,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             return RefusalByAll(name, target) ?? closed;
         }
 
-        error ??= CheckFilters(tags, nodes, isSigned: signature is not null) ?? RefusalOfKey(request);
+        error ??= CheckFilters(agent, tags, nodes, isSigned: signature is not null) ?? RefusalOfKey(request);
 
         // Checked before the event is sent, because a client resends the event after an error.
         if (error is null && wait > TimeSpan.Zero && agent.NotReadyReason is { } notReadyReason)
@@ -355,7 +355,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         return json.EndObject() + "\n";
     }
 
-    private HttpError? CheckFilters(Tags tags, List<ByteString> nodes, bool isSigned)
+    public static HttpError? CheckFilters(IClientAgent agent, Tags tags, List<ByteString> nodes, bool isSigned)
     {
         if (tags.Count == 0)
         {
@@ -377,7 +377,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
     }
 
     /// <returns>Null for an event that is for all nodes, and at once.</returns>
-    private static EventTarget? TargetOf(List<ByteString> nodes, Tags tags, TimeSpan delay, bool isSigned)
+    public static EventTarget? TargetOf(List<ByteString> nodes, Tags tags, TimeSpan delay, bool isSigned)
     {
         if (nodes.Count + tags.Count == 0 && delay <= TimeSpan.Zero)
         {

@@ -108,6 +108,16 @@ internal sealed class MetricsPage(
                 }
             }
         }
+
+        _text.Begin("serf_failed_events", Gauge, "Failed events that wait for a retry, by name and member.");
+        foreach (FailedCount failed in report.FailedEvents)
+        {
+            (string name, string member) = (VisibleText.Of(failed.Name), VisibleText.Of(failed.Node));
+            if (series.Add(("", name, member)))
+            {
+                _text.Add("serf_failed_events", failed.Count, ("name", name), ("member", member));
+            }
+        }
     }
 
     private void WriteCluster()
