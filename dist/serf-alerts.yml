@@ -120,14 +120,21 @@ groups:
       description: >-
         Start a worker for the queue, or let a drained one take jobs again with: serf queue -resume
 
-  # Each of these three lasts for ten minutes, or has done so already.
+  # Each of these four lasts for ten minutes or until somebody acts, or has been building up for a while.
   - alert: SerfHandlerFailed
     expr: max by (job, name, member) (serf_alarm{kind="handler-failed"})
     annotations:
       summary: "A handler for {{ $labels.name }} has failed on {{ $labels.member }}"
       description: >-
-        Fix the cause, which 'serf top' and 'serf history' show. The alert ends when the event is repeated and succeeds,
-        or 10 minutes after the last failure.
+        Fix the cause, which 'serf top' shows, and run 'serf event -retry-failed NAME', or discard the events with
+        -clear-failed. For member events and queries, the alert ends 10 minutes after the last failure.
+  - alert: SerfHandlerBehind
+    expr: max by (job, name, member) (serf_alarm{kind="handler-behind"})
+    annotations:
+      summary: "The handler for {{ $labels.name }} is far behind on {{ $labels.member }}"
+      description: >-
+        Its backlog takes half of the event store, which drops the oldest events when it is full. Mend the handler or
+        make it faster, send less, or raise event_store_size.
   - alert: SerfHandlerHangs
     expr: max by (job, name, member) (serf_alarm{kind="handler-hangs"})
     annotations:

@@ -12,6 +12,7 @@ using Serf.Simulation.Links;
 using Serf.Simulation.Once;
 using Serf.Simulation.Order;
 using Serf.Simulation.Overload;
+using Serf.Simulation.Repair;
 using Serf.Simulation.Reports;
 using Serf.Simulation.Scale;
 
@@ -30,6 +31,7 @@ internal static class Program
         + "       serf-sim -files A..B [-log]\n"
         + "       serf-sim -links A..B [-log]\n"
         + "       serf-sim -overload A..B [-log]\n"
+        + "       serf-sim -repair A..B [-log]\n"
         + "       serf-sim -order A..B [-log]\n"
         + "       serf-sim -commands A..B [-log]\n"
         + "       serf-sim -signed A..B [-log]\n"
@@ -75,6 +77,7 @@ internal static class Program
             "-overload" =>
                 Scenarios.RunMany(seeds, excuses, (seed, sights) => new OverloadWorld(seed, sights, logs).Run()),
             "-order" => Scenarios.RunMany(seeds, excuses, (seed, sights) => new OrderWorld(seed, sights, logs).Run()),
+            "-repair" => Scenarios.RunMany(seeds, excuses, (seed, sights) => new RepairWorld(seed, sights, logs).Run()),
             "-commands" => Scenarios.RunMany(seeds, excuses, RunCommandWorld),
             "-signed" =>
                 Scenarios.RunMany(seeds, excuses, (seed, sights) => new SignedJobWorld(seed, sights, logs).Run()),

@@ -18,7 +18,7 @@ internal sealed record Backlog(string Events, long WaitingCount, string Node = "
 
     public void Write(ByteBuffer output)
     {
-        Varint.WriteText(ByteText.ToBytes(Events.Length > EventsLengthMax ? Events[..EventsLengthMax] : Events), output);
+        Varint.WriteText(ByteText.ToBytes(Events[..int.Min(Events.Length, EventsLengthMax)]), output);
         Varint.Write((ulong)WaitingCount, output);
     }
 }

@@ -183,7 +183,8 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
         if (!isDue || plan.Count == 0)
         {
             // The old failure must not pass for the result of this retry.
-            bool lacksHandler = isDue && !isJob && RetryPlan.LastOf(entry.Results, handling).Exists(RetryPlan.IsFailure);
+            bool lacksHandler =
+                isDue && !isJob && RetryPlan.LastOf(entry.Results, handling).Exists(RetryPlan.IsFailure);
             string? reason = queueRejection ?? (lacksHandler ? FailureText.Refusal(RetryPlan.NoHandler) : null);
             found(reason is null ? report : Rejected(report, reason));
             return;

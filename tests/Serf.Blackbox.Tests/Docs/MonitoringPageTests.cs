@@ -47,6 +47,7 @@ public sealed class MonitoringPageTests : BlackboxTest
         - { series: 'serf_jobs_oldest_seconds{instance="good",queue="draining"}', values: 0+60x30 }
         - { series: 'serf_handler_failures_total{instance="good",command="retried"}', values: 0x25 1x5 }
         - { series: 'serf_alarm{instance="bad",kind="handler-failed",name="deploy",member="web1"}', values: _x29 1x1 }
+        - { series: 'serf_alarm{instance="bad",kind="handler-behind",name="user:queue",member="web1"}', values: _x29 1x1 }
         - { series: 'serf_alarm{instance="bad",kind="handler-hangs",name="user:deploy",member="web1"}', values: _x29 1x1 }
         - { series: 'serf_alarm{instance="bad",kind="events-lost",member="web1"}', values: _x29 1x1 }
         - { series: 'serf_alarm{instance="bad",kind="reload-failed",member="web1"}', values: _x10 1x20 }
@@ -79,6 +80,7 @@ public sealed class MonitoringPageTests : BlackboxTest
         ("SerfQueueShared", "queue: twice", "Different commands share the jobs of queue twice on one node"),
         ("SerfQueueHasNoWorker", "queue: idle", "Queue idle has waiting jobs, and no worker takes them"),
         ("SerfHandlerFailed", "name: deploy, member: web1", "A handler for deploy has failed on web1"),
+        ("SerfHandlerBehind", "name: 'user:queue', member: web1", "The handler for user:queue is far behind on web1"),
         ("SerfHandlerHangs", "name: 'user:deploy', member: web1", "The handler for user:deploy has been running for over 10 minutes on web1"),
         ("SerfEventsLost", "member: web1", "Events were lost on web1"),
         ("SerfHandlerUnreachable", "name: 'user:purge', member: web1", "The application for user:purge does not listen on web1"),

@@ -12,7 +12,7 @@ using Serf.Primitives.Text;
 namespace Serf.Cluster.Results.Failed;
 
 /// <summary>
-/// The stored events that a handler of this node has given up (<c>docs/protocol/results.md#failed-events</c>). Only
+/// The stored events that a handler of this node has given up (<c>docs/protocol/failed-events.md</c>). Only
 /// their positions are here, because the store has the events and their results. Any thread: runs also end after the
 /// node's thread.
 /// </summary>

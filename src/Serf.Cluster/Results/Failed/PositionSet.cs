@@ -31,9 +31,6 @@ internal sealed class PositionSet
         return Set(index, _words[index] | BitOf(position)) != 0;
     }
 
-    /// <returns>False if the position was not there.</returns>
-    public bool Remove(ulong position) => RemoveRange(position, position + 1) > 0;
-
     /// <param name="to">Exclusive.</param>
     /// <returns>The number of removed positions.</returns>
     public long RemoveRange(ulong from, ulong to)

@@ -24,7 +24,7 @@ internal enum RepairAction : byte
     Cancel,
 }
 
-/// <summary>A request about the failed events of each node (<c>docs/protocol/results.md#requests-about-them</c>).</summary>
+/// <summary>A request about the failed events of each node (<c>docs/protocol/failed-events.md#requests</c>).</summary>
 internal sealed record RepairRequest(RepairAction Action, ByteString Name = default)
 {
     public const int LimitMax = 1000;

@@ -213,7 +213,8 @@ internal sealed class RetryPass(RepairResponder owner, RepairRequest request, Ad
 
         owner.Store.Run((store, _) =>
         {
-            Dictionary<EventId, List<HandlerResult>> results = store.FindResults(batch.ConvertAll(static one => one.Id));
+            Dictionary<EventId, List<HandlerResult>> results =
+                store.FindResults(batch.ConvertAll(static one => one.Id));
             return _ => AskHandlers(batch, results);
         });
     }

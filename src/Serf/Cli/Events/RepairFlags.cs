@@ -26,7 +26,7 @@ internal sealed class RepairFlags(FlagSet flags)
                                     holds up a handler with retries. Default: none.
         """;
 
-    private static readonly string[] _sharedFlags = ["node", "tag", "format", "ssh"];
+    private static readonly string[] _sharedFlags = ["node", "tag", "format"];
     private static readonly string[] _retryFlags = ["since", "dry-run", "sign", "wait"];
 
     private readonly Flag<bool> _retries = flags.AddBool("retry-failed");
@@ -55,7 +55,8 @@ internal sealed class RepairFlags(FlagSet flags)
 
         using SigningKey? key = options.Sign.Open(call.Context, call.Client)
             ?? options.Sign.OpenAtHand(call.Context, client, name: null, options.Target);
-        request = request with { Token = (ulong)Random.Shared.NextInt64(), Signature = options.Sign.SignRetry(request) };
+        ulong token = (ulong)Random.Shared.NextInt64();
+        request = request with { Token = token, Signature = options.Sign.SignRetry(request) };
         return printer.Retry(request, options.Wait.Value.Length > 0 ? options.Timeout : null);
     }
 

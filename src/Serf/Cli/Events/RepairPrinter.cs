@@ -60,7 +60,8 @@ internal sealed class RepairPrinter(CliContext context, RpcClient client, bool i
     {
         List<RepairAnswer> answers = client.Repair(request);
         answers.ForEach(answer => Print(answer, $"{Events(answer.DiscardedCount)} discarded"));
-        bool isUnknown = request.Action == RepairAction.Cancel && answers.TrueForAll(static one => one.DiscardedCount == 0);
+        bool isUnknown =
+            request.Action == RepairAction.Cancel && answers.TrueForAll(static one => one.DiscardedCount == 0);
         return Conclude(isUnknown && _unable.Count == 0
             ? $"the event {request.Id} has failed on no node. For a job, run: serf queue -cancel={request.Id}"
             : null);

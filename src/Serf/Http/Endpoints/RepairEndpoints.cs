@@ -69,7 +69,8 @@ internal sealed class RepairEndpoints(IClientAgent agent, HttpGate gate)
             return new HttpError(503, RpcErrors.OfNotReady(notReadyReason));
         }
 
-        repair = repair with { Target = EventEndpoints.TargetOf(nodes, tags, TimeSpan.Zero, isSigned) ?? repair.Target };
+        EventTarget? target = EventEndpoints.TargetOf(nodes, tags, TimeSpan.Zero, isSigned);
+        repair = repair with { Target = target ?? repair.Target };
         request.Hold();
         if (agent.Repair(repair, "over HTTP by " + request.Session.ClientText, Reply) is { } refusal)
         {
