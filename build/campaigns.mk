@@ -30,7 +30,7 @@ COMMIT_1.24.0 := 79767d7f
 SCENARIO := PYTHONPATH='$(CURDIR)/tests/system' sh build/isolated.sh python3 -B
 
 .PHONY: sim simall simtrace simscale simfail campaign fuzz upgrade-test upgrade-data partition soak endure network outcomes \
-  fleet-test setup-test service-test repeat-test ssh-test balancer eviction rolling containers bench compare crowd ssh ansible restart links \
+  fleet-test setup-test service-test repeat-test ssh-test balancer eviction rolling containers bench compare crowd ssh ansible restart retry links \
   compat-test released-test released-build compat-libraries timed-test samples-test client-test prerequisites-blackbox \
   episodes release-check
 
@@ -74,7 +74,7 @@ campaign: SIM := dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll
 campaign: prerequisites-test ## run every kind of world with the seeds of one round: ROUND=1
 	dotnet build tests/Serf.Simulation -c Release $(QUIET)
 	@status=0; first=$$((10000 + $(ROUND) % 1900 * 500)); \
-	for world in all deploys once files commands signed links overload order; do $(SIM) -$$world $$first..$$((first + 499)) || status=1; done; \
+	for world in all deploys once files commands signed links overload order repair; do $(SIM) -$$world $$first..$$((first + 499)) || status=1; done; \
 	for base in 0 1000000 3000000; do \
 	  $(SIM) -seeds $$((base + first))..$$((base + first + 499)) -jobs $(JOBS) || status=1; \
 	done; exit $$status
@@ -243,6 +243,9 @@ crowd: prerequisites-test prerequisites-partition out/serf ## measure a large cl
 
 restart: prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## measure the memory for a restart in an old cluster, which is kept in artifacts/aged
 	$(SCENARIO) bench/restart.py '$(or $(SERF_BINARY),out/serf)' artifacts/aged
+
+retry: prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## measure the retry of 100,000 failed events on three nodes
+	$(SCENARIO) bench/retry.py '$(or $(SERF_BINARY),out/serf)'
 
 links: prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## measure slow links and overload: FILTER=burst ARGS=-h
 	$(SCENARIO) bench/links '$(or $(SERF_BINARY),out/serf)' \

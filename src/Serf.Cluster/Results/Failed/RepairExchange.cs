@@ -35,7 +35,10 @@ internal sealed class RepairExchange(NodeContext node, IMemberView members, Peer
     public string? Ask(RepairRequest request, List<MemberInfo> all, Action<List<RepairAnswer>> found)
     {
         EventTarget target = request.Target;
-        if (target.Check(all, out bool lacksMember) is { } mistake && (lacksMember || target.Error is not null))
+
+        // Members that could not read a target are no obstacle, because this one does not reach them.
+        if (!target.IsEverybody && target.Check(all, out bool lacksMember) is { } mistake
+            && (lacksMember || target.Error is not null))
         {
             return mistake;
         }
