@@ -72,7 +72,8 @@ internal abstract class AgentHost : NodeHost, IOnceHost, IHandlerLinkHost
         }
 
         Store.Events.Synced = Handlers.OnStoreSynced;
-        FailedEvents failed = new(state.Directory, Store.Run, Log, Store.Events.Start, Store.Events.End);
+        FailedEvents failed =
+            new(state.Directory, Store.Run, Log, Store.Events.Start, Store.Events.End, state.Exclusion);
         Node.Results.Repairs.Responder = Link.Repairs = new RepairResponder(Node, Link, Store, failed, Gate!, Log);
         Link.Results.OnMended = Link.Repairs.OnMended;
         Store.Events.Dropped = start =>

@@ -1,5 +1,6 @@
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Persistence;
+using Serf.Cluster.Results.Failed;
 using Serf.Deploys.Kept;
 using Serf.Primitives;
 
@@ -13,6 +14,9 @@ internal sealed record AgentState(IStateDirectory Directory, DiskRunner Disk, IK
 {
     /// <inheritdoc cref="KeptEvents.Cluster"/>
     public ByteString Cluster { get; init; }
+
+    /// <summary>For the list of failed events. Null if the host has only one thread.</summary>
+    public IExclusion? Exclusion { get; init; }
 
     /// <summary>For the records of rollouts. Null if the host starts no commands.</summary>
     public (IStateDirectory Directory, string BootId)? Records { get; init; }

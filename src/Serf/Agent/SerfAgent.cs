@@ -523,6 +523,7 @@ internal sealed class SerfAgent
         return new AgentState(directory, NewDiskRunner("kept"), _tags)
         {
             Cluster = ClusterFile.Open(_options.Config, _log),
+            Exclusion = new ThreadExclusion(),
             Records = (directory, BootId.Read()),
             Clients = (Handlers.Loop.Clients, Handlers.Loop.Applications, store.Checkpoints),
         };

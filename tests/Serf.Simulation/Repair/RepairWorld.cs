@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Failed;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Simulation.Agents;
 

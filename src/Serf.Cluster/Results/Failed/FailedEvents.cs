@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Threading;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Health;
 using Serf.Cluster.History;
@@ -31,7 +30,7 @@ internal sealed class FailedEvents
     private static readonly ChecksumFormat _format = new(
         version: 1, sizeMax: 32 << 20, "Events that have failed before are no longer listed, but -since runs them");
 
-    private readonly Lock _gate = new();
+    private readonly IExclusion? _exclusion;
     private readonly SortedDictionary<ByteString, Failures> _names = [];
     private readonly RecentSet<ulong> _givenUp = new(GivenUpCountMax);
     private readonly StateFile _file;
@@ -43,14 +42,18 @@ internal sealed class FailedEvents
     private bool _hasWarnedOfRoom;
     private string? _writeError;
     private int _wordCount;
-    private long _lostCount;
+    private volatile int _lostCount;
 
     /// <param name="runOnDisk">Does work in order, once the stored events so far are synced.</param>
     /// <param name="start">The position of the oldest stored event.</param>
     /// <param name="end">The position of the next one.</param>
+    /// <param name="exclusion">Null on a host with one thread.</param>
     /// <inheritdoc cref="StateFile.Read" path="/exception"/>
-    public FailedEvents(IStateDirectory directory, Action<Action> runOnDisk, ILog log, ulong start, ulong end)
+    public FailedEvents(
+        IStateDirectory directory, Action<Action> runOnDisk, ILog log, ulong start, ulong end,
+        IExclusion? exclusion = null)
     {
+        _exclusion = exclusion;
         (_file, _runOnDisk, _log) = (new StateFile(directory, FileName, _format), runOnDisk, log);
         VarintReader fields = new(_file.Open(log).Body);
         foreach ((ByteString name, Failures failures) in fields.Items(Read, NameCountMax))
@@ -66,7 +69,7 @@ internal sealed class FailedEvents
     }
 
     /// <summary>Failed events that have left the store, or that this list had no room for.</summary>
-    public long LostCount => Volatile.Read(ref _lostCount);
+    public long LostCount => _lostCount;
 
     /// <summary>Jobs, rollouts and kept events have their own ways to be repeated.</summary>
     public static bool Covers(UserEvent userEvent) =>
@@ -84,7 +87,7 @@ internal sealed class FailedEvents
 
         bool hasRun = !outcome.IsExpired && !outcome.Kind.IsRefusal;
         bool isFailure = Covers(userEvent) && IsFailure(run, outcome, hasRun);
-        lock (_gate)
+        using (new ExclusiveUse(_exclusion))
         {
             if (hasRun && _names.GetValueOrDefault(userEvent.Name)?.Latest is { } latest
                 && latest.Time < userEvent.LamportTime)
@@ -104,7 +107,7 @@ internal sealed class FailedEvents
     /// <summary>The run in progress for the event is its last, and its failure is discarded in advance.</summary>
     public void GiveUp(UserEvent userEvent)
     {
-        lock (_gate)
+        using (new ExclusiveUse(_exclusion))
         {
             _givenUp.Add(userEvent.Position);
         }
@@ -114,7 +117,7 @@ internal sealed class FailedEvents
     /// <returns>Their number.</returns>
     public long Remove(ByteString name, ulong from = 0, ulong to = ulong.MaxValue)
     {
-        lock (_gate)
+        using (new ExclusiveUse(_exclusion))
         {
             if (!_names.TryGetValue(name, out Failures? failures))
             {
@@ -154,7 +157,7 @@ internal sealed class FailedEvents
         long count = Remove(name, from, to);
         if (count > 0)
         {
-            Interlocked.Add(ref _lostCount, count);
+            AddLost(count);
             _log.Write(
                 LogLevel.Err, $"agent: {count} failed events {name} are lost: they have left the event store");
             Save();
@@ -165,7 +168,7 @@ internal sealed class FailedEvents
 
     public long CountOf(ByteString name)
     {
-        lock (_gate)
+        using (new ExclusiveUse(_exclusion))
         {
             return _names.GetValueOrDefault(name)?.Positions.Count ?? 0;
         }
@@ -174,7 +177,7 @@ internal sealed class FailedEvents
     /// <inheritdoc cref="PositionSet.FirstFrom"/>
     public ulong? FirstFrom(ByteString name, ulong position)
     {
-        lock (_gate)
+        using (new ExclusiveUse(_exclusion))
         {
             return _names.GetValueOrDefault(name)?.Positions.FirstFrom(position);
         }
@@ -184,7 +187,7 @@ internal sealed class FailedEvents
     public List<NodeFault> Faults()
     {
         List<NodeFault> faults = [];
-        lock (_gate)
+        using (new ExclusiveUse(_exclusion))
         {
             foreach ((ByteString name, Failures failures) in _names)
             {
@@ -201,7 +204,7 @@ internal sealed class FailedEvents
     /// <summary>Writes the changes. Those that come during a write share the next one.</summary>
     public void Save()
     {
-        lock (_gate)
+        using (new ExclusiveUse(_exclusion))
         {
             if (!_isChanged || _isWriteDue)
             {
@@ -250,7 +253,7 @@ internal sealed class FailedEvents
         Failures? failures = _names.GetValueOrDefault(userEvent.Name);
         if (_wordCount >= WordCountMax || (failures is null && _names.Count >= NameCountMax))
         {
-            Interlocked.Increment(ref _lostCount);
+            AddLost(1);
             if (!_hasWarnedOfRoom)
             {
                 _log.Write(LogLevel.Err, "agent: Too many events have failed. Further ones count as lost");
@@ -274,10 +277,18 @@ internal sealed class FailedEvents
         _hasFailures = true;
     }
 
+    private void AddLost(long count)
+    {
+        using (new ExclusiveUse(_exclusion))
+        {
+            _lostCount = int.CreateSaturating(_lostCount + count);
+        }
+    }
+
     private void Lose(ulong from, ulong to)
     {
         List<ByteString> names;
-        lock (_gate)
+        using (new ExclusiveUse(_exclusion))
         {
             names = [.. _names.Keys];
         }
@@ -288,7 +299,7 @@ internal sealed class FailedEvents
     private void WriteFile()
     {
         using ByteBuffer body = new();
-        lock (_gate)
+        using (new ExclusiveUse(_exclusion))
         {
             (_isChanged, _isWriteDue) = (false, false);
             foreach ((ByteString name, Failures failures) in _names)
@@ -305,7 +316,7 @@ internal sealed class FailedEvents
         }
 
         _writeError = error;
-        lock (_gate)
+        using (new ExclusiveUse(_exclusion))
         {
             // The next run that ends tries again.
             _isChanged |= error is not null;

@@ -1,5 +1,4 @@
 using System.Collections.Generic;
-using System.Linq;
 using Serf.Cluster.Results.Failed;
 using Serf.Wire.Codec;
 
