@@ -79,7 +79,7 @@ public sealed class FailedEventsTests : IStateDirectory, ILog
     [Fact]
     public void Events_that_leave_the_store_are_lost_also_while_the_agent_is_down()
     {
-        Array.ForEach([1UL, 70, 80, 500], position => End(position, _failure));
+        Array.ForEach<ulong>([1, 70, 80, 500], position => End(position, _failure));
         _failed.OnStoreDropped(70);
         Assert.Equal(1, _failed.LostCount);
 
