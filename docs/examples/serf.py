@@ -74,10 +74,10 @@ class Serf:
 
     # Commands whose reply has a body.
     WITH_BODY = {"alarms", "cancel-job", "clear-failed-jobs", "clear-queue", "create-queue", "dashboard",
-                 "delete-queue", "drain", "get-coordinate", "handlers", "install-key", "invite", "jobs", "join",
-                 "kept", "list-keys", "members", "members-filtered", "once", "once-forget", "publish", "publish-to",
-                 "queues", "reload", "remove-key", "reset-voters", "resume", "retry-jobs", "rotate-keys",
-                 "skip-handler", "stats", "upload", "use-key"}
+                 "delete-queue", "drain", "failed-events", "get-coordinate", "handlers", "install-key", "invite",
+                 "jobs", "join", "kept", "list-keys", "members", "members-filtered", "once", "once-forget", "publish",
+                 "publish-to", "queues", "reload", "remove-key", "repair", "reset-voters", "resume", "retry-jobs",
+                 "rotate-keys", "skip-handler", "stats", "upload", "use-key"}
 
     def __init__(self):
         address = os.environ.get("SERF_RPC_ADDR") or "127.0.0.1:7373"

@@ -580,10 +580,10 @@ internal sealed class StoredEventQueue : HandlerSource
     {
         next = null;
         int runCount = Progress.Open.GetValueOrDefault(position).RunCount;
-        if (position == _running)
+        if (position == _running && runCount > 1)
         {
-            _givenUp = runCount > 1 ? position : _givenUp;
-            return runCount > 1;
+            _givenUp = position;
+            return true;
         }
 
         List<HandlerInvocation> all = [.. _retries.ConvertAll(static retry => retry.Invocation), .. _waiting];

@@ -5,8 +5,8 @@ using Serf.Cluster.History;
 namespace Serf.Cluster.Results;
 
 /// <summary>
-/// Decides which of today's handlers a retry runs (<c>docs/protocol/failed-events.md#which-handlers-run</c>). Results name their handler
-/// by its command, and the fix for a failure may have changed that.
+/// Decides which of today's handlers a retry runs (<c>docs/protocol/failed-events.md#which-handlers-run</c>).
+/// Results name their handler by its command, and the fix for a failure may have changed that.
 /// </summary>
 internal static class RetryPlan
 {

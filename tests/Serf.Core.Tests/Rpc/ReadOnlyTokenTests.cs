@@ -23,7 +23,7 @@ public sealed class ReadOnlyTokenTests
     private static readonly string[] _permitted =
     [
         "handshake", "auth", "members", "members-filtered", "stream", "stop", "stats", "get-coordinate", "handlers", "dashboard",
-        "runs", "history", "ready", "queues", "jobs", "kept", "alarms",
+        "runs", "history", "ready", "queues", "jobs", "kept", "alarms", "failed-events",
     ];
 
     private static readonly Dictionary<string, RpcCommand> _commands =

@@ -401,14 +401,22 @@ internal sealed class RetryPass(RepairResponder owner, RepairRequest request, Ad
 
     private void Fail(string reason, long count = 1)
     {
-        _reason = _failedCount == 0 ? Cut(reason) : _reason;
+        NoteReason(reason);
         _failedCount += count;
     }
 
     private void Skip(string reason)
     {
-        _reason = _failedCount == 0 ? reason : _reason;
+        NoteReason(reason);
         _skippedCount++;
+    }
+
+    private void NoteReason(string reason)
+    {
+        if (_failedCount == 0)
+        {
+            _reason = Cut(reason);
+        }
     }
 
     private void End()

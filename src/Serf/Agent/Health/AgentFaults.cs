@@ -67,7 +67,10 @@ internal sealed class AgentFaults(ProgramHost host, LiveSettings settings, Agent
         foreach (HandlerState handler in host.Handlers.List())
         {
             count += handler.Waiting;
-            furthest = handler.Waiting > furthest.Waiting ? handler : furthest;
+            if (handler.Waiting > furthest.Waiting)
+            {
+                furthest = handler;
+            }
         }
 
         return count == 0 ? null : new Backlog(furthest.Events, count);

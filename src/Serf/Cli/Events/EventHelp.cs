@@ -84,9 +84,6 @@ internal static class EventHelp
 
           $ serf event -wait purge /index.html
 
-          After fixing a handler, run the events for which it has failed:
-            $ serf event -retry-failed purge
-
           Watch the output of a handler on all nodes:
             $ serf event -follow reindex
 

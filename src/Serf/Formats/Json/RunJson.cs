@@ -59,8 +59,7 @@ internal static class RunJson
             json.EndObject();
         }
 
-        json.Key("results"u8);
-        json.BeginArray();
+        json.Key("results"u8).BeginArray();
         foreach (HandlerResult result in report.Results)
         {
             json.BeginObject();
