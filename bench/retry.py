@@ -20,10 +20,11 @@ NODES = {"a": "127.0.80.1", "b": "127.0.80.2", "c": "127.0.80.3"}
 LIMIT_SECONDS = 600
 TIME_RATIO_MAX = 1.5
 MEBIBYTES_MORE_MAX = 20
+HANDLER = "import sys\nfor line in sys.stdin:\n    print(sys.argv[1], flush=True)\n"
 
 
 def configure(answer: str) -> None:
-    Path("handler.json").write_text(json.dumps({"event_workers": [f"user:item=sed -u s/.*/{answer}/"]}))
+    Path("handler.json").write_text(json.dumps({"event_workers": [f"user:item={sys.executable} answer.py {answer}"]}))
 
 
 def cpu_seconds(agent: PlainAgent) -> float:
@@ -78,6 +79,7 @@ def compare(agents: list[PlainAgent]) -> bool:
 def main() -> int:
     with tempfile.TemporaryDirectory() as directory:
         os.chdir(directory)
+        Path("answer.py").write_text(HANDLER)
         configure("error")
         agents = [
             PlainAgent(PROGRAM, name, host, Path(directory), f"-event-store={name}", "-config-file=handler.json",

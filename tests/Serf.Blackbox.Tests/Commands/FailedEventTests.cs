@@ -29,7 +29,8 @@ public sealed class FailedEventTests : BlackboxTest
         Assert.Equal("a: nothing to retry\nb: 3 of 3 events succeeded\n", a.Run("event", "-retry-failed", "item"));
         Assert.Equal(["1", "2", "3"], Done());
         AwaitTop(a, "alarms", "[]");
-        b.Dispose();
+        b.Process.Send(Signal.Kill);
+        b.Process.WaitForExit();
         CliResult result = a.Cli("event", "-retry-failed", "item");
         Assert.Equal(1, result.ExitCode);
         Assert.Matches("b: (down|no answer)\n", result.Output);
