@@ -220,7 +220,8 @@ internal sealed class FailedEvents
     private static bool IsFailure(HandlerInvocation run, in RunOutcome outcome, bool hasRun)
     {
         // The operator or a newer event has made it pointless.
-        if (outcome.IsSuccess || outcome.Failure == FailureText.Skipped || outcome.Kind == FailureKind.Replaced)
+        if (outcome.IsSuccess || outcome.Failure is FailureText.Skipped or FailureText.LaterRollout
+            || outcome.Kind == FailureKind.Replaced)
         {
             return false;
         }
