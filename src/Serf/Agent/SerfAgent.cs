@@ -362,6 +362,8 @@ internal sealed class SerfAgent
             LiveSettings.Apply(options, protection);
             _node.Deploys.Kept.SignerWarnings().ForEach(warn);
             _joins.Reload(options);
+            bool movesPort = options.Get(Settings.HttpAddress) != _api.Dashboard.Address;
+            _api.Dashboard = _api.Dashboard with { NeedsRestart = movesPort };
             _tags.FollowSigners(options.Signers, now);
             _tags.Reload(options.Tags, now, failed, applied);
             done.Set();

@@ -58,6 +58,12 @@ internal sealed class DashboardCommand(FlagSet flags) : ClientCommand(flags)
         bool isJson = IsJson(_format);
         using RpcClient client = Connect(context, "Error querying agent: ");
         DashboardReply reply = Ask(client);
+        if (reply is { Address.Length: 0, NeedsRestart: true })
+        {
+            throw new CommandException("Error: the agent has no HTTP port yet, because its setting http_addr takes "
+                + "effect at the next start. Restart the agent");
+        }
+
         if (reply.Address.Length == 0)
         {
             throw new CommandException("Error: the agent has no HTTP port. Turn it on with 'serf init "
