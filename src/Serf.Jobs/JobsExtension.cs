@@ -45,6 +45,7 @@ internal sealed class JobsExtension : INodeExtension
         node.Files.Owners.Queues = Copies;
         files.OnChanged = node.Files.OnJobsChanged;
         files.IsWithinReach = Copies.IsWithinReach;
+        Payloads = new PayloadReader(_context, node.Files);
         _fileHandover = new FileHandover(_context, holders, Copies, files, node.Files, _parts.Peers);
 
         _largeJobs = WorkQueue.NewLargeJobSender(
@@ -74,6 +75,8 @@ internal sealed class JobsExtension : INodeExtension
 
     public JobCopies Copies { get; }
 
+    public PayloadReader Payloads { get; }
+
     public PayloadRefusals PayloadRefusals => _largeJobs.Refusals;
 
     /// <inheritdoc cref="ClusterMember.SharesWork"/>
@@ -82,7 +85,7 @@ internal sealed class JobsExtension : INodeExtension
     NodePart[] INodeExtension.PartsBeforeStore => [WorkQueue];
 
     NodePart[] INodeExtension.PartsAfterStore =>
-        [_delayedSender, _keyedSender, Ends, Copies, _fileHandover, _largeJobs.FirstCopies, _deposits];
+        [_delayedSender, _keyedSender, Ends, Copies, _fileHandover, _largeJobs.FirstCopies, _deposits, Payloads];
 
     /// <summary>Such an event must go through <see cref="ClusterNode.Send"/>, to wait for a member's store.</summary>
     public bool NeedsOtherStore(ByteString wireName) => _deposits.Concerns(wireName.Span);

@@ -69,14 +69,15 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
 
     public bool HasEventHandler(ByteString name) => false;
 
-    public List<JobInfo> List(ByteString name, JobPhase? phase, int countMax, EventId after = default)
+    public List<JobInfo> List(
+        ByteString name, JobPhase? phase, int countMax, EventId after = default, JobSearch? search = null)
     {
         List<JobInfo> jobs = Open.FindAll(
-            job => (name.IsEmpty || job.Event.Name == name) && job.Phase == (phase ?? job.Phase));
+            job => (name.IsEmpty || job.Event.Name == name) && job.Phase == (phase ?? job.Phase) && search?.Matches(job) != false);
         return jobs[..Math.Min(jobs.Count, countMax)];
     }
 
-    public List<JobInfo> ListDelayed(ByteString name, int countMax) => [];
+    public List<JobInfo> ListDelayed(ByteString name, int countMax, JobSearch? search = null) => [];
 
     public List<EventId> ListDelayedIds(ByteString name) => [];
 

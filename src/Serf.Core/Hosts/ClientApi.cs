@@ -16,6 +16,7 @@ using Serf.Cluster.Signing;
 using Serf.Coordinates;
 using Serf.Deploys;
 using Serf.Deploys.Kept;
+using Serf.Jobs.Copies;
 using Serf.Jobs.Rpc;
 using Serf.Jobs.WorkQueue;
 using Serf.Once;
@@ -71,6 +72,8 @@ internal class ClientApi(AgentHost host) : IClientAgent
     IJobQueues IJobsHost.Jobs => _node.Jobs.Queues;
 
     JobEndWaits? IJobsHost.JobEnds => RefusesJobWaits ? null : _node.Jobs.Ends;
+
+    PayloadReader? IJobsHost.Payloads => _node.Files.Store is null ? null : _node.Jobs.Payloads;
 
     IJobClients? IJobsHost.JobClients => host.JobClients;
 

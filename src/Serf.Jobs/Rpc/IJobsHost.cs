@@ -1,4 +1,5 @@
 using Serf.Cluster.Rpc;
+using Serf.Jobs.Copies;
 using Serf.Jobs.WorkQueue;
 
 namespace Serf.Jobs.Rpc;
@@ -11,6 +12,9 @@ internal interface IJobsHost : IClientHost
 
     /// <summary>Null if clients must poll for the end of a job.</summary>
     JobEndWaits? JobEnds => null;
+
+    /// <summary>Null if the agent keeps no files.</summary>
+    PayloadReader? Payloads => null;
 
     /// <summary>Null if the agent has no event store.</summary>
     IJobClients? JobClients => null;

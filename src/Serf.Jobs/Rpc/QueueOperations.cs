@@ -5,6 +5,7 @@ using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Cluster.Rpc;
 using Serf.Cluster.Signing;
+using Serf.Jobs.Copies;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -47,14 +48,36 @@ internal sealed class QueueOperations(IJobsHost agent, string client)
         return invalid ?? (job is null && end is null ? Refuse($"there is no job {id}", isKnown: false) : null);
     }
 
+    /// <param name="onRead">May run during this call.</param>
+    public void ReadPayload(JobInfo job, Action<PayloadResult> onRead)
+    {
+        if (!job.HasLargePayload)
+        {
+            onRead(new(job.Event.Payload ?? []));
+        }
+        else if (agent.Payloads is { } payloads)
+        {
+            payloads.Read(job.Event, End, agent.Clock);
+        }
+        else
+        {
+            End(new(null, "this node has no event store. Ask one that has"));
+        }
+
+        void End(PayloadResult result) => onRead(
+            result.Error is null ? result : new(null, $"cannot read the payload of job {job.Id}: {result.Error}"));
+    }
+
     /// <summary>Lists delayed jobs by their time, and otherwise the oldest first.</summary>
     /// <param name="state">One that <see cref="RpcJob.PhaseOf"/> knows, or empty for all.</param>
-    public List<JobInfo> ListJobs(ByteString name, string state, int countMax, EventId after = default)
+    /// <param name="offset">The number of jobs that are left out at the beginning.</param>
+    public List<JobInfo> ListJobs(
+        ByteString name, string state, int countMax, EventId after = default, JobSearch? search = null, int offset = 0)
     {
         List<JobInfo> jobs = state == RpcJob.Delayed
-            ? Jobs.ListDelayed(name, countMax)
-            : Jobs.List(name, RpcJob.PhaseOf(state), countMax, after);
-        return Jobs.WithWaits(jobs, agent.Clock);
+            ? Jobs.ListDelayed(name, offset + countMax, search)
+            : Jobs.List(name, RpcJob.PhaseOf(state), offset + countMax, after, search);
+        return Jobs.WithWaits(jobs[Math.Min(offset, jobs.Count)..], agent.Clock);
     }
 
     /// <summary>Retries each job that can be retried. The result has the first refusal.</summary>
@@ -221,15 +244,19 @@ internal sealed class QueueOperations(IJobsHost agent, string client)
         }
     }
 
-    /// <param name="only">Leaves out the jobs that are not among these; null for none.</param>
-    public List<EventId> FailedIds(ByteString name, HashSet<EventId>? only) => Jobs
+    /// <param name="only">
+    /// Leaves out the jobs that are not among these; null for none. A job with a <see cref="JobState.Turn"/> counts
+    /// only while it has that turn, and so not after a retry.
+    /// </param>
+    public List<EventId> FailedIds(ByteString name, Dictionary<EventId, uint?>? only) => Jobs
         .List(name, JobPhase.Failed, int.MaxValue)
-        .ConvertAll(static job => job.Id)
-        .FindAll(id => only is null || only.Contains(id));
+        .FindAll(job => only is null
+            || (only.TryGetValue(job.Id, out uint? turn) && (turn is null || turn == job.State.Turn)))
+        .ConvertAll(static job => job.Id);
 
     /// <summary>Cancels the jobs of a queue that have failed by now. All others stay.</summary>
     /// <inheritdoc cref="FailedIds" path="/param"/>
-    public void ClearFailed(ByteString name, Action<QueueResult> onCompleted, HashSet<EventId>? only = null)
+    public void ClearFailed(ByteString name, Action<QueueResult> onCompleted, Dictionary<EventId, uint?>? only = null)
     {
         if (CheckClear(name, JobPhase.Failed) is { } refusal)
         {

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Rpc;
+using Serf.Jobs.Copies;
 using Serf.Jobs.WorkQueue;
 using Serf.Primitives;
 
@@ -116,6 +117,13 @@ internal sealed class QueueSession(RpcConnection connection, IJobsHost agent) : 
 
     private void FindJob(JobsRequest request)
     {
+        if (request is { WantsLarge: true, Wait: 0 } && Queues.FindJob(request.Id, out JobInfo? job, out _) is null
+            && job is { HasLargePayload: true })
+        {
+            Queues.ReadPayload(job, connection.Begin<PayloadResult>(result => SendLargeJob(job, result)));
+            return;
+        }
+
         ulong sequence = connection.Sequence;
         TimeSpan limit = RpcConnection.Duration(request.Wait);
         bool isDeferred = request.Wait > 0 && agent.JobEnds is { } ends && EventId.TryParse(request.Id, out EventId id)
@@ -124,6 +132,18 @@ internal sealed class QueueSession(RpcConnection connection, IJobsHost agent) : 
         {
             SendJob(request, sequence);
         }
+    }
+
+    private void SendLargeJob(JobInfo job, PayloadResult payload)
+    {
+        if (payload.Error is { } error)
+        {
+            connection.Reject(error);
+            return;
+        }
+
+        RpcJob whole = RpcJob.Of(job) with { Payload = payload.Bytes };
+        connection.Reply("", new JobList([whole], HasMore: false, Queues.NotReadyReason));
     }
 
     private void SendJob(JobsRequest request, ulong sequence)

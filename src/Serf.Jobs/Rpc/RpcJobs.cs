@@ -24,11 +24,15 @@ internal record struct JobsRequest(ByteString Name, string State, int Limit, str
     /// <summary>The ID of the last job of the previous list; null or empty for the first list.</summary>
     public string? After { get; set; }
 
+    /// <summary>The job with <see cref="Id"/> comes with its payload, even if that is a file.</summary>
+    public bool WantsLarge { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         After = fields.Includes(After is { Length: > 0 }) ? fields.Text(6, "After"u8, After) : null;
         IsBrief = fields.Flag(4, "Brief"u8, IsBrief);
         Id = fields.Text(3, "ID"u8, Id);
+        WantsLarge = fields.Flag(7, "Large"u8, WantsLarge, isOptional: true);
         Limit = fields.Number(2, "Limit"u8, Limit);
         Name = fields.Text(0, "Name"u8, Name);
         State = fields.Text(1, "State"u8, State);
@@ -159,6 +163,9 @@ internal record struct RpcQueue(QueueSummary Summary) : IRecord
             Name = fields.Text(0, "Name"u8, queue.Name),
             NextDueAt = fields.Includes(queue.NextDueAt != 0) ? fields.Number(14, "NextDueAt"u8, queue.NextDueAt) : 0,
             OldestAt = fields.Number(5, "OldestAt"u8, queue.OldestAt),
+            PausedCount = fields.Includes(queue.PausedCount != 0)
+                ? fields.Number(15, "Paused"u8, queue.PausedCount)
+                : 0,
             RetryingCount = fields.Includes(queue.RetryingCount != 0)
                 ? fields.Number(11, "Retrying"u8, queue.RetryingCount)
                 : 0,

@@ -60,11 +60,14 @@ internal interface IJobQueues
     /// <param name="name">Empty for all queues.</param>
     /// <param name="phase">Null for all. Only then are delayed jobs among them.</param>
     /// <param name="after">Only jobs with a later ID are listed.</param>
-    List<JobInfo> List(ByteString name, JobPhase? phase, int countMax, EventId after = default);
+    /// <param name="search">Null for all jobs.</param>
+    List<JobInfo> List(
+        ByteString name, JobPhase? phase, int countMax, EventId after = default, JobSearch? search = null);
 
     /// <summary>Lists the jobs whose time has not come, the next one first.</summary>
     /// <param name="name">Empty for all queues.</param>
-    List<JobInfo> ListDelayed(ByteString name, int countMax);
+    /// <param name="search">Null for all jobs.</param>
+    List<JobInfo> ListDelayed(ByteString name, int countMax, JobSearch? search = null);
 
     /// <summary>The IDs of all delayed jobs; much cheaper for a long queue.</summary>
     List<EventId> ListDelayedIds(ByteString name);
@@ -113,7 +116,7 @@ internal interface IJobQueues
     string? Retry(EventId id, RetryRequest retry, Instant now);
 
     /// <summary>What <see cref="Retry"/> would say to an unsigned retry of a failed job. It changes nothing.</summary>
-    /// <returns>Null if it would not refuse, or if the job has not failed.</returns>
+    /// <returns>Null if it would not refuse, or if the job has neither failed nor a long pause.</returns>
     string? RefusalOfRetry(EventId id);
 
     /// <summary>Ends a job on all nodes. A script's run continues, and a client's is canceled.</summary>
@@ -162,6 +165,9 @@ internal sealed record QueueSummary(
 
     /// <summary>The jobs whose time has not come. They are in none of the other figures.</summary>
     public int DelayedCount { get; init; }
+
+    /// <summary>The part of <see cref="DelayedCount"/> that has failed, and pauses before its retry.</summary>
+    public int PausedCount { get; init; }
 
     /// <summary>The time of the next delayed job, in milliseconds since 1970; 0 for none.</summary>
     public long NextDueAt { get; init; }

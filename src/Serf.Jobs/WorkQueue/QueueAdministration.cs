@@ -114,7 +114,8 @@ internal sealed class QueueAdministration(
 
     public bool HasEventHandler(ByteString name) => registry.IsHandledByName(name);
 
-    public List<JobInfo> List(ByteString name, JobPhase? phase, int countMax, EventId after = default)
+    public List<JobInfo> List(
+        ByteString name, JobPhase? phase, int countMax, EventId after = default, JobSearch? search = null)
     {
         List<Job> jobs = [];
         List<JobInfo> all = [];
@@ -138,7 +139,8 @@ internal sealed class QueueAdministration(
 
             if (phase is null or JobPhase.Waiting)
             {
-                all.AddRange(unhandled?.List(queue).Where(info => EventId.Compare(info.Id, after) > 0) ?? []);
+                all.AddRange(unhandled?.List(queue)
+                    .Where(info => EventId.Compare(info.Id, after) > 0 && search?.Matches(info) != false) ?? []);
             }
         }
 
@@ -157,7 +159,8 @@ internal sealed class QueueAdministration(
                     break;
                 }
 
-                if (EventId.Compare(job.Id, after) > 0 && (phase is null || peers.PhaseOf(job) == phase))
+                if (EventId.Compare(job.Id, after) > 0 && (phase is null || peers.PhaseOf(job) == phase)
+                    && search?.Matches(job) != false)
                 {
                     jobs.Add(job);
                 }
@@ -165,10 +168,10 @@ internal sealed class QueueAdministration(
         }
     }
 
-    public List<JobInfo> ListDelayed(ByteString name, int countMax) =>
+    public List<JobInfo> ListDelayed(ByteString name, int countMax, JobSearch? search = null) =>
     [
         .. table.Queues.Where(queue => name.IsEmpty || queue.Name == name)
-            .SelectMany(queue => queue.Delayed.ByTime.Take(countMax))
+            .SelectMany(queue => queue.Delayed.ByTime.Where(job => search?.Matches(job) != false).Take(countMax))
             .OrderBy(static job => job.NextRunAt).Take(countMax).Select(Describe),
     ];
 
@@ -296,9 +299,10 @@ internal sealed class QueueAdministration(
         return null;
     }
 
-    public string? RefusalOfRetry(EventId id) => table.Find(id) is { State.Phase: JobPhase.Failed } job
-        ? obstacles.OfRetry(job, new RetryRequest(job.State.Retry.Number + 1, null))
-        : null;
+    public string? RefusalOfRetry(EventId id) =>
+        table.Find(id) is { State: { Phase: JobPhase.Failed } or { HasBackoff: true } } job
+            ? obstacles.OfRetry(job, new RetryRequest(job.State.Retry.Number + 1, null))
+            : null;
 
     public string? Cancel(EventId id, Instant now)
     {
@@ -524,6 +528,7 @@ internal sealed class QueueAdministration(
             DelayedSize = queue.Delayed.Size,
             Room = registry.SendingRoom,
             DelayedCount = queue.Delayed.Count,
+            PausedCount = queue.Delayed.Retries.Count,
             NextDueAt = queue.Delayed.NextRunAt,
             WaitsFor = (oldest ?? queue.Open.Min) is { } first ? WaitOf(first, WaitsOf(queue, workers, now)) : "",
         };

@@ -111,7 +111,9 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         Expectation? counts = null;
         Signature? signature = null;
         long? tail = null;
+        bool withEvent = false;
         HttpError? error = TakeWait(request.Parameters, ref wait)
+            ?? request.Parameters.Take("event", ref withEvent)
             ?? (isRetry ? TakeSignature(request.Parameters, out signature) : null)
             ?? TakeCounts(request.Parameters, out counts)
             ?? TakeOutput(request.Parameters, out tail)
@@ -129,7 +131,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
         request.Session.Hold(feed);
         feeds.Past.FindPosition(id, position =>
         {
-            if (position is not { } known || (tail is null && counts is null))
+            if (position is not { } known || (tail is null && counts is null && !withEvent))
             {
                 feed.Start(id, isKnown: position is not null);
                 return;
@@ -139,10 +141,9 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds, HttpG
             {
                 UserEvent? found = events is [{ } first, ..] && first.Id == id ? first : null;
                 feed.Files = found?.Files;
-                string line = tail is not null && found is not null && EventKinds.PrecedesOutput(found)
-                    ? feeds.LineOf(found)
-                    : "";
-                feed.Start(id, isKnown: true, line);
+                bool isDescribed = found is not null && ((withEvent && EventKinds.Runs(found))
+                    || (tail is not null && EventKinds.PrecedesOutput(found)));
+                feed.Start(id, isKnown: true, isDescribed ? feeds.LineOf(found!) : "");
             });
         });
         return null;

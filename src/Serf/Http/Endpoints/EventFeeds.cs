@@ -211,12 +211,17 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         return _piece.Written;
     }
 
-    /// <summary>The line that describes a command before its output.</summary>
-    public string LineOf(UserEvent command)
+    /// <summary>The line that describes an event or a command before its results.</summary>
+    public string LineOf(UserEvent userEvent)
     {
         _json.Clear();
-        _json.BeginObject().Text("kind"u8, HistoryEntry.CommandEvent);
-        WriteFields(command, command.Id.ToString());
+        _json.BeginObject().Text("kind"u8, EventKinds.TypeOf(userEvent));
+        WriteFields(userEvent, userEvent.Id.ToString());
+        if (userEvent.SentAt != 0)
+        {
+            _json.Text("time"u8, Timestamps.Text(userEvent.SentAt));
+        }
+
         return _json.EndObject() + "\n";
     }
 

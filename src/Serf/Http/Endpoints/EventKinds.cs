@@ -32,13 +32,16 @@ internal static class EventKinds
     /// <summary>The client may not know what runs, so a line describes the event before its output.</summary>
     public static bool PrecedesOutput(UserEvent userEvent) => userEvent.Command is not null;
 
+    /// <summary>An attempt runs nothing, and the record of a deploy has a command as its payload.</summary>
+    public static bool Runs(UserEvent userEvent) =>
+        userEvent is not ({ Keep.Step: KeepStep.Attempt } or { IsDeploy: true, IsKeptRecord: true });
+
     public static bool IsWanted(HistoryEntry run, bool wantsCommands) => wantsCommands || !run.IsCommand;
 
     public static bool IsWanted(
         UserEvent userEvent, IReadOnlyList<EventFilter> filters, bool wantsCommands, bool wantsFiles)
     {
-        // An attempt runs nothing, and the record of a deploy has a command as its payload.
-        if (userEvent is { Keep.Step: KeepStep.Attempt } or { IsDeploy: true, IsKeptRecord: true })
+        if (!Runs(userEvent))
         {
             return false;
         }

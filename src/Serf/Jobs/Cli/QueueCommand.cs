@@ -22,6 +22,7 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<string> _state = flags.AddText("state");
     private readonly Flag<long> _limit = flags.AddInt("limit", 100);
     private readonly Flag<string> _id = flags.AddText("id");
+    private readonly Flag<bool> _payload = flags.AddBool("payload");
     private readonly Flag<string> _retry = flags.AddText("retry");
     private readonly Flag<bool> _retryFailed = flags.AddBool("retry-failed");
     private readonly Flag<string> _cancel = flags.AddText("cancel");
@@ -55,6 +56,8 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
           -limit=NUMBER             List at most this many jobs, up to 10000.
                                     Default: 100.
           -id=ID                    Show this job, even if it has ended. Default: none.
+          -payload                  With -id, print only the job's payload, whatever
+                                    its size. Default: false.
           -retry=ID                 Retry this failed job, or renew its expired
                                     signature. Default: none.
           -retry-failed             Retry all failed jobs of NAME, and renew the
@@ -135,6 +138,7 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
     {
         ByteString name = Flags.Arguments.IsEmpty ? default : ByteString.FromText(Flags.Arguments[0]);
         return IsList ? views.ListJobs(name, _state.Value, (int)_limit.Value)
+            : _payload.Value ? views.ShowPayload(_id.Value)
             : _id.IsSet ? views.ShowJob(_id.Value)
             : _retry.IsSet ? changes.Retry(_retry.Value, _sign)
             : _retryFailed.Value ? changes.RetryFailed(name, _sign)
@@ -172,6 +176,8 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
             : actions.Count > 0 && !needsName && !IsList && !Flags.Arguments.IsEmpty
                 ? $"{actions[0]} cannot be used with the name of a queue."
             : _sign.IsSet && !_retry.IsSet && !_retryFailed.Value ? "-sign needs -retry or -retry-failed."
+            : _payload.Value && !_id.IsSet ? "-payload needs -id."
+            : _payload.Value && IsJson(_format) ? "-payload prints the bytes as they are, so it has no -format=json."
             : null;
         if (error is not null)
         {

@@ -143,7 +143,7 @@ internal static class QueueText
     }
 
     private static string PayloadOf(RpcJob job) =>
-        job.HasLargePayload ? "(too large to show)" : ByteText.FromBytes(job.Payload ?? []);
+        job.HasLargePayload ? "(large; see -payload)" : ByteText.FromBytes(job.Payload ?? []);
 
     private static string ReasonOf(RpcJob job, long now)
     {

@@ -123,7 +123,7 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
     public int ShowJob(string id)
     {
         JobList list = client.Jobs(new JobsRequest { Id = id });
-        RpcJob job = list.Jobs is [{ } found] ? found : throw Absent($"there is no job {id}", list.NotReadyReason);
+        RpcJob job = OnlyJobOf(list, id);
         using JsonWriter json = new(isIndented: true);
         context.Output.Write((isJson ? Write(json, job).ToString() : QueueText.Details(job, Now)) + "\n");
         if (!isJson && job is { AttemptCount: > 0, Reason.IsEmpty: false })
@@ -131,8 +131,36 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
             Hint.Write(context, $"to see the output of its runs, run: serf history -id={job.Id}");
         }
 
+        if (!isJson && job.HasLargePayload)
+        {
+            Hint.Write(context, $"to print its payload, run: serf queue -id={job.Id} -payload");
+        }
+
         return Conclude(list.NotReadyReason);
     }
+
+    public int ShowPayload(string id)
+    {
+        RpcJob job = OnlyJobOf(client.Jobs(new JobsRequest { Id = id, WantsLarge = true }), id);
+        if (RpcJob.PhaseOf(job.State) is null)
+        {
+            throw new RpcClientException($"job {id} has ended, and its payload has gone with it");
+        }
+
+        // An earlier agent ignores the wish.
+        if (job is { HasLargePayload: true, Payload: null or [] })
+        {
+            throw new RpcClientException("a large payload needs an agent of Serf.Native 3.0 or later");
+        }
+
+        // Any member can send a payload, and a terminal would obey its escape codes.
+        string text = ByteText.FromBytes(job.Payload ?? []);
+        context.Output.Write(context.IsTerminal ? VisibleText.Of(text.TrimEnd('\n'), hasLines: true) + "\n" : text);
+        return context.ConfirmOutput(0);
+    }
+
+    private static RpcJob OnlyJobOf(JobList list, string id) =>
+        list.Jobs is [{ } found] ? found : throw Absent($"there is no job {id}", list.NotReadyReason);
 
     private static RpcClientException Absent(string text, string notReadyReason) =>
         new(notReadyReason.Length > 0 ? RpcNames.NotJoined + notReadyReason : text);

@@ -100,6 +100,11 @@ internal static class QueueJson
             json.Number("delayed"u8, queue.DelayedCount).Text("next_due"u8, TimeText(queue.NextDueAt));
         }
 
+        if (queue.PausedCount > 0)
+        {
+            json.Number("paused"u8, queue.PausedCount);
+        }
+
         if (queue.RetryingCount > 0)
         {
             json.Number("retrying"u8, queue.RetryingCount);
@@ -117,7 +122,9 @@ internal static class QueueJson
 
     /// <summary>Adds the object of a job that has not ended.</summary>
     /// <param name="retryRefusal">Why an unsigned retry would be refused; null to say nothing about that.</param>
-    public static JsonWriter Job(JsonWriter json, JobInfo job, string? retryRefusal = null)
+    /// <param name="cancelRefusal">The same for a cancel.</param>
+    public static JsonWriter Job(
+        JsonWriter json, JobInfo job, string? retryRefusal = null, string? cancelRefusal = null)
     {
         byte[] payload = job.Event.Payload ?? [];
         json.BeginObject()
@@ -131,11 +138,8 @@ internal static class QueueJson
             .Text("reason"u8, job.State.Reason.Span);
         OptionalText(json, "due"u8, TimeText(job.DueAt) ?? "");
         OptionalText(json, "waits_for"u8, job.WaitsFor);
-        if (retryRefusal is not null)
-        {
-            json.Text("retry_refusal"u8, retryRefusal);
-        }
-
+        OptionalText(json, "retry_refusal"u8, retryRefusal ?? "");
+        OptionalText(json, "cancel_refusal"u8, cancelRefusal ?? "");
         _ = job.KeptUntil != 0 ? json.Text("kept_until"u8, TimeText(job.KeptUntil)) : json;
         if (job.HasLargePayload)
         {

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Globalization;
 using System.Text;
 using Serf.Cluster;
 using Serf.Cluster.Rpc;
@@ -20,6 +21,9 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
 {
     private const int UsualJobCount = 100;
 
+    // More jobs than any table has.
+    private const int OffsetMax = 100_000_000;
+
     private IJobQueues Jobs => agent.Jobs;
 
     public HttpRoute[] Routes() =>
@@ -28,6 +32,7 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
         new("GET /v1/queues/*/jobs", HttpRight.Read, ListJobs),
         new("GET /v1/queues/*/failed", HttpRight.Read, ListFailedIds),
         new("GET /v1/jobs/*", HttpRight.Local, open.GuardJob(Show)),
+        new("GET /v1/jobs/*/payload", HttpRight.Read, ShowPayload),
         new("POST /v1/jobs/*/retry", HttpRight.Token, Retry),
         new("POST /v1/jobs/*/cancel", HttpRight.Local, open.GuardJob(Cancel)),
         new("POST /v1/queues/*/retry", HttpRight.Token, RetryAll) { TakesBody = true },
@@ -55,8 +60,11 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
     private HttpError? ListJobs(HttpRequest request)
     {
         int limit = UsualJobCount;
+        int offset = 0;
         string state = request.Parameters.Take("state").ToString();
+        JobSearch? search = request.Parameters.Take("search") is { IsEmpty: false } text ? new(text) : null;
         HttpError? error = request.Parameters.Take("limit", Limits.RpcJobCountMax, ref limit)
+            ?? request.Parameters.Take("offset", OffsetMax, ref offset)
             ?? (RpcJob.PhaseOf(state) is null && state.Length > 0
                 ? new HttpError(400, "state must be waiting, delayed, running or failed")
                 : request.Parameters.Rest() ?? ErrorOf(Queues(request).FindQueue(request.Name)));
@@ -65,23 +73,65 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
             return error;
         }
 
-        List<JobInfo> jobs = Queues(request).ListJobs(request.Name, state, limit + 1);
+        List<JobInfo> jobs = Queues(request).ListJobs(request.Name, state, limit + 1, search: search, offset: offset);
         JsonWriter json = BeginList(request).Key("jobs"u8).BeginArray();
-        jobs[..Math.Min(jobs.Count, limit)].ForEach(job => QueueJson.Job(json, job, Jobs.RefusalOfRetry(job.Id)));
-        bool hasMore = jobs.Count > limit || Queues(request).HasUnlisted(request.Name, state, jobs.Count);
+        jobs[..Math.Min(jobs.Count, limit)]
+            .ForEach(job => QueueJson.Job(json, job, Jobs.RefusalOfRetry(job.Id), RefusalOfCancel(job)?.Text));
+        bool hasMore = jobs.Count > limit
+            || (search is null && Queues(request).HasUnlisted(request.Name, state, offset + jobs.Count));
         return request.Reply(json.EndArray().Key("more"u8).Bool(hasMore).EndObject());
     }
 
     /// <summary>For a client that asks its user before it retries or clears them.</summary>
-    private HttpError? ListFailedIds(HttpRequest request) =>
-        request.Parameters.Rest() ?? ErrorOf(Queues(request).FindQueue(request.Name)) ?? request.Reply(
-            BeginList(request).Key("ids"u8)
-                .Texts(Queues(request).FailedIds(request.Name, only: null).ConvertAll(static id => $"{id}"))
-                .EndObject());
+    private HttpError? ListFailedIds(HttpRequest request)
+    {
+        if ((request.Parameters.Rest() ?? ErrorOf(Queues(request).FindQueue(request.Name))) is { } error)
+        {
+            return error;
+        }
+
+        List<JobInfo> failed = Jobs.List(request.Name, JobPhase.Failed, int.MaxValue);
+        return request.Reply(BeginList(request)
+            .Key("ids"u8).Texts(failed.ConvertAll(static job => $"{job.Id}"))
+            .Key("failures"u8).Texts(failed.ConvertAll(static job => $"{job.Id}/{job.State.Turn}"))
+            .EndObject());
+    }
 
     private HttpError? Show(HttpRequest request) => request.Parameters.Rest()
         ?? ErrorOf(Queues(request).FindJob($"{request.Name}", out JobInfo? job, out JobEnd? end))
         ?? request.Reply(job is null ? QueueJson.Job(new(), end!) : QueueJson.Job(new(), request.Results.Permit(job)));
+
+    private HttpError? ShowPayload(HttpRequest request)
+    {
+        int limit = Limits.JobPayloadSizeMax;
+        if ((request.Parameters.Take("limit", limit, ref limit) ?? request.Parameters.Rest()) is { } mistake)
+        {
+            return mistake;
+        }
+
+        Refusal? refusal = Queues(request).FindJob($"{request.Name}", out JobInfo? job, out _);
+        if (job is null)
+        {
+            return ErrorOf(refusal) ?? new(404, $"job {request.Name} has ended, and its payload has gone with it");
+        }
+
+        request.Hold();
+        Queues(request).ReadPayload(job, result =>
+        {
+            if (result.Bytes is not { } payload)
+            {
+                request.Session.Reject(new(503, result.Error!));
+                return;
+            }
+
+            request.Session.Reply(
+                200,
+                "application/octet-stream",
+                payload.AsSpan(0, Math.Min(payload.Length, limit)),
+                $"Serf-Size: {payload.Length}\r\n");
+        });
+        return null;
+    }
 
     private HttpError? Retry(HttpRequest request) =>
         EventEndpoints.TakeSignature(request.Parameters, out Signature? signature)
@@ -89,7 +139,7 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
 
     private HttpError? RetryAll(HttpRequest request)
     {
-        if (ReadIds(request, out HashSet<EventId>? only) is { } mistake)
+        if (ReadIds(request, out Dictionary<EventId, uint?>? only) is { } mistake)
         {
             return mistake;
         }
@@ -111,9 +161,7 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
     }
 
     private HttpError? Cancel(HttpRequest request) => request.Parameters.Rest()
-        ?? (Queues(request).FindJob($"{request.Name}", out JobInfo? job, out _) is null && NeedsControl(job)
-            ? gate.CheckControl("a job that has not failed")
-            : null)
+        ?? (Queues(request).FindJob($"{request.Name}", out JobInfo? job, out _) is null ? RefusalOfCancel(job) : null)
         ?? Change(request, (queues, done) => queues.Cancel($"{request.Name}", done));
 
     private HttpError? Create(HttpRequest request) =>
@@ -128,10 +176,11 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
             static (json, result) => QueueJson.Cleared(json, result.Change));
     }
 
-    private HttpError? ClearFailed(HttpRequest request) => ReadIds(request, out HashSet<EventId>? only) ?? Change(
-        request,
-        (queues, done) => queues.ClearFailed(request.Name, done, only),
-        static (json, result) => QueueJson.Cleared(json, result.Change));
+    private HttpError? ClearFailed(HttpRequest request) =>
+        ReadIds(request, out Dictionary<EventId, uint?>? only) ?? Change(
+            request,
+            (queues, done) => queues.ClearFailed(request.Name, done, only),
+            static (json, result) => QueueJson.Cleared(json, result.Change));
 
     private HttpError? Delete(HttpRequest request) =>
         Change(request, (queues, done) => queues.Delete(request.Name, done));
@@ -162,8 +211,8 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
         return null;
     }
 
-    /// <param name="ids">Those in the body, one on each line; null without a body.</param>
-    private static HttpError? ReadIds(HttpRequest request, out HashSet<EventId>? ids)
+    /// <param name="ids">Those in the body, one on each line, perhaps with a turn; null without a body.</param>
+    private static HttpError? ReadIds(HttpRequest request, out Dictionary<EventId, uint?>? ids)
     {
         ids = null;
         if (request.Body is null)
@@ -174,12 +223,15 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
         ids = [];
         foreach (string line in Encoding.UTF8.GetString(request.Body).TrimEnd().Split('\n'))
         {
-            if (!EventId.TryParse(line.Trim(), out EventId id))
+            string[] parts = line.Trim().Split('/', 2);
+            uint turn = 0;
+            if (!EventId.TryParse(parts[0], out EventId id)
+                || (parts.Length > 1 && !uint.TryParse(parts[1], CultureInfo.InvariantCulture, out turn)))
             {
                 return new HttpError(400, "the body must be empty, or have one job ID on each line");
             }
 
-            ids.Add(id);
+            ids[id] = parts.Length > 1 ? turn : null;
         }
 
         return null;
@@ -196,8 +248,10 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate, OpenEven
 
     // To drop work that may still succeed takes the same right as to skip the events of a handler. But a job that any
     // local user may send, any local user may call off.
-    private bool NeedsControl(JobInfo? job) =>
-        job is { Phase: not JobPhase.Failed } && (gate.IsLocked || !open.Includes(job.Event));
+    private HttpError? RefusalOfCancel(JobInfo? job) =>
+        job is { Phase: not JobPhase.Failed } && (gate.IsLocked || !open.Includes(job.Event))
+            ? gate.CheckControl("a job that has not failed")
+            : null;
 
     private QueueOperations Queues(HttpRequest request) => new(agent, "over HTTP by " + request.Session.ClientText);
 
