@@ -129,8 +129,9 @@ public sealed class HttpOutputTests : FileCluster
         Browser browser = Open(ci, "");
         browser.AwaitText("#timeline button", "Command by anna: printf");
         browser.Click("#timeline button");
-        browser.AwaitText("#screens li:first-child", "ci\nrunning\n<img src=x>\\u001b[1m\\u202eci");
-        browser.AwaitText("#screens li:last-child", "web\nrunning\n<img src=x>\\u001b[1m\\u202eweb");
+        browser.AwaitText("#screens li:first-child", "ci\nrunning\n<img src=x>\\u202eci");
+        browser.AwaitText("#screens li:last-child", "web\nrunning\n<img src=x>\\u202eweb");
+        Assert.StartsWith("\\u202eci", browser.Text("#screens .strong"), StringComparison.Ordinal);
 
         // Each request that stayed open would keep one of the browser's six connections.
         for (int round = 0; round < 7; round++)

@@ -60,9 +60,10 @@ public sealed class OutagePageTests : CommandCluster
     {
         Require.Browser();
         string name = new('q', 139);
-        Agent web = Node("web", null, $"-event-handler=one:{name},retries:0=false");
-        web.Cli("event", "-wait", name, "bad");
-        web.Run("event", "-delay=1h", name, "later");
+        string signers = Setting($"\"signers\": {{\"*\": [\"anna:{AnnasKey}\"]}}");
+        Agent web = Node("web", null, signers, $"-event-handler=one:{name},retries:0=false");
+        web.Cli("event", $"-sign={PathOf("anna")}", "-wait", name, "bad");
+        web.Run("event", $"-sign={PathOf("anna")}", "-delay=1h", name, "later");
         string id = (string)JsonNode.Parse(web.Run("queue", "-list", "-state=delayed", "-format=json"))!["jobs"]![0]!["id"]!;
         Browser browser = Open(web, "#queue=" + name);
         browser.Resize(360, 1100);

@@ -10,7 +10,7 @@ using System.Threading.Tasks;
 
 namespace Serf.Blackbox.Harness;
 
-/// <summary>Headless Chromium with one page, driven over the DevTools protocol.</summary>
+/// <summary>Headless Chromium, driven over the DevTools protocol.</summary>
 public sealed class Browser : IDisposable
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(60);
@@ -38,15 +38,23 @@ public sealed class Browser : IDisposable
             new Dictionary<string, string> { ["HOME"] = folder });
         string[] place = AwaitPlace(Path.Combine(folder, "DevToolsActivePort"));
         Await(_socket.ConnectAsync(new Uri($"ws://127.0.0.1:{place[0]}{place[1]}"), Deadline()));
-        JsonNode page = Call("Target.createTarget", new() { ["url"] = "about:blank" });
+        AddWindow();
+    }
+
+    /// <summary>Dialogs that a page has opened, and errors that no script has caught.</summary>
+    public List<string> Surprises { get; } = [];
+
+    /// <summary>Opens an empty window, which all later calls concern. The earlier ones stay visible.</summary>
+    public void AddWindow()
+    {
+        bool isFurther = _session is not null;
+        _session = null;
+        JsonNode page = Call("Target.createTarget", new() { ["url"] = "about:blank", ["newWindow"] = isFurther });
         JsonObject target = new() { ["targetId"] = (string)page["targetId"]!, ["flatten"] = true };
         _session = (string)Call("Target.attachToTarget", target)["sessionId"]!;
         Call("Page.enable");
         Call("Runtime.enable");
     }
-
-    /// <summary>Dialogs that a page has opened, and errors that no script has caught.</summary>
-    public List<string> Surprises { get; } = [];
 
     public void Open(string address) => Call("Page.navigate", new() { ["url"] = address });
 
