@@ -8,7 +8,7 @@ using Xunit;
 namespace Serf.Blackbox.Api;
 
 /// <summary>Finding one job among many on the dashboard, and acting on it.</summary>
-public sealed class JobPageTests : CommandCluster
+public sealed class JobListPageTests : CommandCluster
 {
     [Fact]
     public void Failed_jobs_are_paged_and_searched_and_a_paused_one_is_tried_at_once()
@@ -35,7 +35,6 @@ public sealed class JobPageTests : CommandCluster
 
         browser.Click("#queue-list li:last-child button");
         browser.AwaitText("#jobs li:first-child", "shop.example xxx");
-        browser.AwaitText("#timeline", "failed, retry at");
         browser.Photograph("paused");
         browser.Evaluate("history.back()");
         browser.AwaitText("#jobs li:only-child", "user7.");
@@ -43,6 +42,7 @@ public sealed class JobPageTests : CommandCluster
         browser.AwaitText("#jobs li:first-child", "shop.example xxx");
         browser.Click("#jobs .cut");
         browser.AwaitText("#payload pre", "xxx end");
+        browser.AwaitText("#timeline", "failed, retry at");
 
         Write("mended", "");
         browser.Click("#jobs .action");
