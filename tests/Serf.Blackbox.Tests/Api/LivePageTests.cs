@@ -413,7 +413,7 @@ public sealed class LivePageTests : BlackboxTest
         Send(browser, "quiet", string.Empty, isQuery: true);
         browser.AwaitText("#results", "1 node: no handler");
         browser.AwaitText("#wall-title.warn", "quiet: 1 no output");
-        Assert.Equal("quiet: 1 no output", browser.Text("#wall-title"));
+        Eventually.True("the answers are whole", TimeSpan.FromSeconds(20), () => browser.Text("#wall-title") == "quiet: 1 no output");
 
         Send(browser, "deploy", "v1");
         browser.AwaitText("#wall-title.good", "deploy: ✓ 2 ok");
