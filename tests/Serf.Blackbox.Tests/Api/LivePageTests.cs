@@ -242,7 +242,7 @@ public sealed class LivePageTests : BlackboxTest
     }
 
     [Fact]
-    public void A_failed_handler_stays_in_the_headline_until_its_node_has_done_better()
+    public void A_failed_event_stays_in_the_headline_until_it_is_discarded()
     {
         Require.Browser();
         Agent first = StartThree("-event-handler=user=test $(cat) != $SERF_SELF_NAME");
@@ -261,6 +261,11 @@ public sealed class LivePageTests : BlackboxTest
 
         first.Run("event", "-coalesce=false", "deploy", "better");
         browser.AwaitText("#timeline", "deploy better\n✓ 3 ok");
+        browser.Click("#handlers button");
+        browser.AwaitText("#discard", "Discard");
+        browser.Click("#discard");
+        browser.Click("#yes");
+        browser.AwaitText("header:not(.alarm) #verdict.good", "All 3 members alive");
         Assert.Equal(string.Empty, browser.Text("#handlers"));
     }
 
