@@ -13,11 +13,12 @@ public sealed class FailedEventPageTests : CommandCluster
     {
         Require.Browser();
         Agent web = Node("web", null);
-        Node("db", web, $"-event-handler=user:queue=test -e {PathOf("mended")} && cat >> {PathOf("runs")}");
+        Node("db", web, $"-event-handler=user:queue=echo no table; test -e {PathOf("mended")} && cat >> {PathOf("runs")}");
         Array.ForEach(["poison", "one", "two"], item => web.Run("event", "-coalesce=false", "queue", item));
         Browser browser = Open(web);
 
         browser.AwaitText("header.alarm #handlers", "queue failed on db: 3 events");
+        browser.AwaitText("#handlers .reason", "exit status 1: no table");
         browser.AwaitText("#handlers .advice", "serf event -retry-failed queue");
         browser.Click("#handlers button");
         browser.AwaitText("#failed-events li:first-child", "poison");
@@ -55,7 +56,7 @@ public sealed class FailedEventPageTests : CommandCluster
 
         browser.AwaitText("#behind", "events waiting on db");
         browser.AwaitText("#timeline", "queue two\n1 waiting on db");
-        browser.AwaitText("#give-up", "Give up");
+        browser.AwaitText("#wall-title", "1 awaiting a retry on db");
         browser.Click("#give-up");
         browser.Click("#yes");
 
