@@ -8,6 +8,7 @@ using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
+using Serf.Cluster.Results.Failed;
 using Serf.Cluster.Rpc;
 using Serf.Coordinates;
 using Serf.Fixtures;
@@ -121,6 +122,13 @@ internal sealed class FakeAgent : IClientAgent, ILog
     {
         Calls.Add($"join {string.Join(",", addresses)} {replay}");
         Run(ended);
+    }
+
+    public string? Repair(RepairRequest request, string origin, Action<List<RepairAnswer>> found)
+    {
+        Calls.Add($"repair {request.Action}");
+        found([]);
+        return null;
     }
 
     public void Leave(CallCompleted ended)

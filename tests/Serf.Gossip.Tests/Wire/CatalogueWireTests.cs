@@ -146,7 +146,8 @@ public sealed class CatalogueWireTests
             + "JobHello=212 JobUpdates=213 "
             + "JobTableRequest=214 JobTableResponse=215 Once=216 "
             + "OutputRequest=217 OutputResponse=218 Indirect=219 PieceRequest=220 PieceResponse=221 Call=222 "
-            + "EventBatch=223 JobRelay=224 KeptTable=225 TreeEvent=226 TreeReceipt=227 CopyRequest=228 CopyResponse=229",
+            + "EventBatch=223 JobRelay=224 KeptTable=225 TreeEvent=226 TreeReceipt=227 CopyRequest=228 CopyResponse=229 "
+            + "RepairRequest=230 RepairResponse=231",
             string.Join(' ', Enum.GetValues<SerfMessageType>().Select(type => $"{type}={(int)type}")));
         Assert.Equal((1u, 2u, 1u), (
             QueryMessage.FlagAck, QueryMessage.FlagNoBroadcast, QueryResponseMessage.FlagAck));

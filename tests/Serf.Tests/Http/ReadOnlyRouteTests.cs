@@ -19,7 +19,7 @@ public sealed class ReadOnlyRouteTests
         "GET /", "GET /healthz", "GET /readyz", "GET /metrics", "GET /v1/members", "GET /v1/members/*",
         "GET /v1/coordinates", "GET /v1/targets", "GET /v1/events", "GET /v1/events/*", "GET /v1/history", "GET /v1/info",
         "GET /v1/alarms", "GET /v1/handlers", "GET /v1/kept", "GET /v1/queues", "GET /v1/queues/*/jobs",
-        "GET /v1/queues/*/failed", "GET /v1/jobs/*", "GET /v1/jobs/*/payload",
+        "GET /v1/queues/*/failed", "GET /v1/jobs/*", "GET /v1/jobs/*/payload", "GET /v1/failed-events/*",
     ];
 
     public static TheoryData<string> Routes => [.. new HttpFixture().Site.Routes.Select(route => route.Line)];
