@@ -264,10 +264,15 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     public bool HasEarlierAboutMembersOf(WaitingRun run) => _waiting.HasEarlierAboutMembersOf(run);
 
     /// <summary>For a handler that waits for no other. The source comes last, because it may have a backlog.</summary>
-    /// <remarks>The sender of a query cannot wait for the end of an outage, and gets its reason at once.</remarks>
-    public RunLine NextLine => Outage is not null && _waiting.FirstOf(RunLine.Queries) is not null
-        ? RunLine.Queries
-        : FindOldest()?.Line ?? RunLine.Stored;
+    public RunLine NextLine => (Outage is null ? null : AwaitedLine) ?? FindOldest()?.Line ?? RunLine.Stored;
+
+    /// <summary>
+    /// The line of a query, or of a retry on request; null for none. Their senders do not wait for the end of an
+    /// outage, and get its reason at once.
+    /// </summary>
+    public RunLine? AwaitedLine => _waiting.FirstOf(RunLine.Queries) is not null ? RunLine.Queries
+        : FirstInMemory(RunLine.Users) is { Invocation.IsRepeat: true } ? RunLine.Users
+        : null;
 
     /// <summary>Dequeues the first event of the <see cref="NextLine"/>.</summary>
     public HandlerInvocation Take() => Take(NextLine);
@@ -318,7 +323,7 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     /// </summary>
     public bool TryPutBack(HandlerInvocation invocation, in RunOutcome outcome)
     {
-        if (!IsUrl || Filters.Count == 0 || invocation.Source is not null || invocation.Event is QueryEvent)
+        if (!IsUrl || Filters.Count == 0 || invocation is not { Source: null, IsRepeat: false, Event: not QueryEvent })
         {
             return false;
         }

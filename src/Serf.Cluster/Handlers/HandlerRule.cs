@@ -17,8 +17,8 @@ internal sealed record HandlerRule(
     /// <summary>The filter word that sets <see cref="IsOnce"/>.</summary>
     public const string OnceWord = "no-repeat";
 
-    // No program has such a name. The agent refuses all but the first, and names the way.
-    private static readonly string[] _schemes = ["http://", "https://", "unix://", "http+unix://"];
+    // No program has such a name. The agent refuses all but http://, and names the way.
+    private static readonly string[] _schemes = ["http:/", "https:/", "unix://", "http+unix://"];
 
     public HandlerOptions Options { get; init; }
 

@@ -29,6 +29,26 @@ public sealed class UrlHandlerTests : UrlTest
             $$$"""{"event":"member-join","members":[{"name":"web1","addr":"{{{agent.Address}}}","tags":{"role":"web"}}]}""", bodies);
     }
 
+    [Fact]
+    public void A_retry_on_request_fails_while_the_application_is_down_and_succeeds_once_it_is_back()
+    {
+        SerfProcess application = StartPython(_address);
+        string config = Write("config.json", $$"""{ "event_handlers": ["user:mail={{Url}}/broken"] }""");
+        Agent agent = Start("web1", $"-config-file={config}");
+        agent.Cli("event", "-wait", "-coalesce=false", "mail", "a");
+        agent.Cli("event", "-wait", "-coalesce=false", "mail", "b");
+        application.Send(Signal.Kill);
+        application.WaitForExit();
+        Write("config.json", $$"""{ "event_handlers": ["user:mail={{Url}}/all"] }""");
+        agent.Run("reload");
+
+        Assert.Contains("2 failed (cannot connect", agent.Cli("event", "-retry-failed", "mail").Output, StringComparison.Ordinal);
+        StartPython(_address, "later");
+
+        Assert.Equal("web1: 2 of 2 events succeeded\n", agent.Run("event", "-retry-failed", "mail"));
+        Assert.Equal(["a", "b"], AwaitRecorded("later", 2).Select(static line => Field(line, 3)));
+    }
+
     [Theory]
     [InlineData("user")]
     [InlineData("one")]

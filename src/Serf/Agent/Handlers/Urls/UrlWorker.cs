@@ -90,9 +90,9 @@ internal sealed class UrlWorker : IWorker
 
     public int IdleDescriptor => _connection.Descriptor;
 
-    // A query cannot wait, and nobody may ever listen at a URL that was removed.
+    // A query or a retry on request cannot wait, and nobody may ever listen at a URL that was removed.
     public bool IsFree(long now) =>
-        (_queue.Outage is null && now >= _pauseEndsAt) || _queue.NextLine == RunLine.Queries
+        (_queue.Outage is null && now >= _pauseEndsAt) || _queue.NextLine == _queue.AwaitedLine
         || _queue.Filters.Count == 0;
 
     public void Begin(HandlerInvocation invocation, long now, long timeout)
