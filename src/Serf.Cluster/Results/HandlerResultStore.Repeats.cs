@@ -42,7 +42,7 @@ internal sealed partial class HandlerResultStore
         entry.OnRepeated = onEnded;
         handlers.Repeat(entry.Event, plan, admission, missing: () =>
         {
-            EndRepeat(entry, RetryPlan.NoHandler);
+            EndRepeat(entry, RetryPlan.HandlerGone);
             Settle(entry);
         });
     }

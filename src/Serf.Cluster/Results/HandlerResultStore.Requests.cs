@@ -185,7 +185,8 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
             // The old failure must not pass for the result of this retry.
             bool lacksHandler =
                 isDue && !isJob && RetryPlan.LastOf(entry.Results, handling).Exists(RetryPlan.IsFailure);
-            string? reason = queueRejection ?? (lacksHandler ? FailureText.Refusal(RetryPlan.NoHandler) : null);
+            string lack = handling.Commands is null ? RetryPlan.NoHandler : RetryPlan.HandlerGone;
+            string? reason = queueRejection ?? (lacksHandler ? FailureText.Refusal(lack) : null);
             found(reason is null ? report : Rejected(report, reason));
             return;
         }

@@ -11,6 +11,8 @@ namespace Serf.Cluster.Results;
 internal static class RetryPlan
 {
     public const string NoHandler = "no handler matches the event now";
+    public const string HandlerGone = "the handler that has failed is gone, or was edited together with one that has "
+        + "succeeded; -retry-failed -since runs all handlers";
 
     /// <param name="results">All runs of the event on this node, oldest first.</param>
     /// <param name="addsHandlers">A handler without a result runs even if it replaces none that has failed.</param>
@@ -19,18 +21,19 @@ internal static class RetryPlan
     {
         List<HandlerResult> last = LastOf(results, handling);
         List<HandlerResult> plan = last.FindAll(IsFailure);
-        List<string> today = NamesOf(handling.Commands);
-        List<string> ofJobs = NamesOf(handling.JobCommands);
 
         // An embedded node lists no commands, and finds its handlers itself.
-        if (handling.Count > 0 && today.Count + ofJobs.Count == 0)
+        if (handling is { Count: > 0, Commands: null or [], JobCommands: null or [] })
         {
             return plan;
         }
 
-        List<HandlerResult> removed =
-            last.FindAll(result => !today.Contains(result.Command) && !ofJobs.Contains(result.Command));
-        List<string> added = today.FindAll(command => !last.Exists(result => result.Command == command));
+        if (IsUnclear(results, handling))
+        {
+            return [];
+        }
+
+        (List<HandlerResult> removed, List<string> added) = EditsOf(last, handling);
         plan.RemoveAll(removed.Contains);
         int attempt = 0;
         removed.FindAll(IsFailure).ForEach(failure => attempt = int.Max(attempt, failure.Attempt));
@@ -42,6 +45,14 @@ internal static class RetryPlan
         }
 
         return plan;
+    }
+
+    /// <summary>A failed and a successful handler were both edited, and nothing tells which is which now.</summary>
+    public static bool IsUnclear(List<HandlerResult> results, EventHandling handling)
+    {
+        (List<HandlerResult> removed, List<string> added) = EditsOf(LastOf(results, handling), handling);
+        int failedCount = removed.FindAll(IsFailure).Count;
+        return failedCount > 0 && added.Count > failedCount && removed.Exists(static result => result.IsSuccess);
     }
 
     /// <summary>As <see cref="Of"/>, but also with the handlers that have succeeded.</summary>
@@ -73,16 +84,29 @@ internal static class RetryPlan
         List<HandlerResult> kept = [];
         foreach (HandlerResult result in results)
         {
-            // The first run of a successor continues the count of the command that it replaces.
+            // The first run of a successor continues the count of the command that it replaces, unless that has
+            // never received the event.
             if (seen.Add(result.Command))
             {
-                kept.RemoveAll(old => !old.IsSuccess && old.Attempt < result.Attempt && !today.Contains(old.Command));
+                kept.RemoveAll(old =>
+                    !old.IsSuccess && (old.Attempt < result.Attempt || !old.IsOver) && !today.Contains(old.Command));
             }
 
             kept.Add(result);
         }
 
         return kept;
+    }
+
+    /// <returns>The last results of commands that are gone, and the commands without a result.</returns>
+    private static (List<HandlerResult> Removed, List<string> Added) EditsOf(
+        List<HandlerResult> last, EventHandling handling)
+    {
+        List<string> today = NamesOf(handling.Commands);
+        List<string> ofJobs = NamesOf(handling.JobCommands);
+        return (
+            last.FindAll(result => !today.Contains(result.Command) && !ofJobs.Contains(result.Command)),
+            today.FindAll(command => !last.Exists(result => result.Command == command)));
     }
 
     private static HandlerResult Before(string command, int attempt) =>

@@ -19,6 +19,9 @@ public sealed class RetryPlanTests
     [InlineData("a1- b2+", "c", "")]
     [InlineData("a1- b2-", "c", "c2")]
     [InlineData("a1-", "", "")]
+    [InlineData("a1+ b1-", "c d", "")]
+    [InlineData("a1+ b2-", "c", "c2")]
+    [InlineData("a1- b1-", "c d", "c1 d1")]
     public void A_retry_runs_the_handlers_of_today_that_have_not_succeeded(string runs, string today, string expected)
     {
         List<HandlerResult> results =

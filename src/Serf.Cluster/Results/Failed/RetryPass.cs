@@ -279,6 +279,10 @@ internal sealed class RetryPass(RepairResponder owner, RepairRequest request, Ad
         {
             Refuse(entry.Event, obstacle);
         }
+        else if (!_takesAll && RetryPlan.IsUnclear(entry.Results, handling))
+        {
+            Fail(RetryPlan.HandlerGone);
+        }
         else if (plan.Count == 0)
         {
             Failed.Remove(entry.Event);

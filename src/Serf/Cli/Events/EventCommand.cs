@@ -174,6 +174,12 @@ internal sealed class EventCommand(FlagSet flags, Func<FlagSet, EventExtension[]
                 + "-wait, wait in the background, or set handler_concurrency");
         }
 
+        if (isRetry && exitCode == 0 && !printer.HasSeenRun)
+        {
+            Hint.Write(context, "no handler had to run, and these are the earlier results. To repeat events that have "
+                + "succeeded, run: serf event -retry-failed -since=TIME NAME");
+        }
+
         EventResults results = new(follow.Id, isRetry, printer.Verdict, exitCode);
         Array.ForEach(_extensions, extension => extension.OnResults(context, client, results));
         return exitCode;

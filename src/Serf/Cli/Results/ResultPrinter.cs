@@ -85,6 +85,9 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     /// <summary>The handlers of some node have not ended.</summary>
     public bool HasUnfinished => _outcome.Count(NodeOutcome.Unfinished) > 0;
 
+    /// <summary>Some node has reported a run that had not ended yet.</summary>
+    public bool HasSeenRun { get; private set; }
+
     /// <summary>Null, or why the results do not tell how the event has run.</summary>
     public string? Misfit { get; private set; }
 
@@ -282,6 +285,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     private void HandleReport(string node, EventReport report)
     {
         _outcome.Add(node, report);
+        HasSeenRun |= !report.IsFinal;
         Style.Record(node, report);
         if (report.Results is [{ IsFetchOnly: true }, ..])
         {
