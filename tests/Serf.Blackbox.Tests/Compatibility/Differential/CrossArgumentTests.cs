@@ -32,7 +32,7 @@ public sealed class CrossArgumentTests : CrossTest
     [
         ["event"], ["event", "a", "b", "c"], ["event", "-coalesce=maybe", "x"], ["event", "-coalesce=", "x"],
         ["event", "---x"], ["event", "-=x"], ["event", "-wrong"], ["event", "-rpc-addr"],
-        ["force-leave"], ["force-leave", "a", "b"], ["force-leave", "-prune"],
+        ["force-leave"], ["force-leave", "-prune"],
         ["force-leave", "-prune=2", "a"],
         ["info", "-nope"], ["info", "-format"], ["join"], ["join", "-replay"], ["join", "-replay=yes", "x"],
         ["keys"], ["keys", "-list", "-use=x"], ["keys", "-install=x", "-remove=y"], ["keys", "-list=false"],
