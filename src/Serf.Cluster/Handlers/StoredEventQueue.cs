@@ -557,6 +557,12 @@ internal sealed class StoredEventQueue : HandlerSource
 
     public override string PauseAfterInterruption(bool isLeaving) => isLeaving ? "for the next start" : Pause;
 
+    /// <returns>The event that runs, or whose retry holds up the others, with its runs so far; null for none.</returns>
+    public (EventId Id, int RunCount)? FindRetried(HandlerInvocation? running) =>
+        (running?.Source == this ? running : Retried) is { Event: UserEvent retried } next
+            ? (retried.Id, Progress.Open.GetValueOrDefault(PositionOf(next)).RunCount)
+            : null;
+
     /// <summary>The next runs of the events that have had a run, and wait for another one.</summary>
     public List<HandlerInvocation> FindRetries()
     {

@@ -86,6 +86,7 @@ internal sealed partial class HandlerLoop
             HasTimeout = queue.Running is { } run
                 && (queue.OptionsFor(run).Timeout?.TotalMilliseconds ?? timeoutMilliseconds) > 0,
             Holder = scheduler.Order.FindHolder(queue)?.Command,
+            Retried = queue.Stored?.FindRetried(queue.RunningInvocation),
             WithFiles = queue.Claim?.Event.Id,
             Queues = queue is { IsSupplied: true, SlotNumber: 0 } ? queue.Source?.Names : null,
             Needs = queue.Stored is { } stored ? ([.. queue.Filters], stored.FirstNeeded) : null,

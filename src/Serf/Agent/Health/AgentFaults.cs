@@ -26,6 +26,9 @@ internal sealed class AgentFaults(ProgramHost host, LiveSettings settings, Agent
     private const long OutageMillisecondsMax = 30_000;
     private const int WaitingShownMax = 3;
 
+    // These runs take half a minute, which outlasts the restart of a database.
+    private const int HoldingRunCount = 6;
+
     private readonly LossTrends _trends = new();
 
     public Instant NextDeadline { get; private set; } = MonotonicClock.Now + LossTrends.PingWindow;
@@ -110,6 +113,12 @@ internal sealed class AgentFaults(ProgramHost host, LiveSettings settings, Agent
             if (handler.Waiting > 0 && handler.Needs?.From < host.Node.SafeFrom)
             {
                 faults.Add(new(Alarm.HandlerBehind, handler.Events, "its backlog takes half of the event store"));
+            }
+            else if (handler is { Waiting: > 1, Retried: { RunCount: >= HoldingRunCount } retried })
+            {
+                string reason = $"its events wait behind one that keeps failing: 'serf event -cancel={retried.Id}' "
+                    + "gives that up";
+                faults.Add(new(Alarm.HandlerBehind, handler.Events, reason));
             }
         }
 
