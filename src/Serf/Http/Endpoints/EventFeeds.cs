@@ -217,7 +217,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         _json.Clear();
         _json.BeginObject().Text("kind"u8, EventKinds.TypeOf(userEvent));
         WriteFields(userEvent, userEvent.Id.ToString());
-        if (userEvent is { SentAt: not 0, Command: null })
+        if (userEvent.SentAt != 0 && !EventKinds.PrecedesOutput(userEvent))
         {
             _json.Text("time"u8, Timestamps.Text(userEvent.SentAt));
         }
