@@ -1,5 +1,6 @@
 using System;
-using System.Diagnostics;
+using System.Globalization;
+using System.IO;
 using System.Linq;
 using System.Text;
 using System.Text.RegularExpressions;
@@ -78,14 +79,14 @@ public sealed class NameListTests
     public void Thousands_of_names_are_found_among_thousands()
     {
         string[] names = [.. Enumerable.Range(0, 20_000).Select(number => $"web-{number}.example.net")];
-        Stopwatch watch = Stopwatch.StartNew();
+        TimeSpan before = CpuTimeOfThread();
 
         Re2Regex expression = Create($"({string.Join('|', names[..10_000])})", anchored: true);
 
         Assert.Equal(10_000, names.Count(name => expression.Matches(Encoding.UTF8.GetBytes(name))));
 
         // An automaton of this size takes many seconds.
-        Assert.InRange(watch.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(10));
+        Assert.InRange(CpuTimeOfThread() - before, TimeSpan.Zero, TimeSpan.FromSeconds(10));
     }
 
     [Fact]
@@ -98,6 +99,10 @@ public sealed class NameListTests
         Assert.True(expression.Matches("web-1999abc"u8));
         Assert.False(expression.Matches("web-2000abc"u8));
     }
+
+    // CI runs this class at the lowest priority, where the elapsed time says nothing.
+    private static TimeSpan CpuTimeOfThread() => TimeSpan.FromMicroseconds(
+        long.Parse(File.ReadAllText("/proc/thread-self/schedstat").Split(' ')[0], CultureInfo.InvariantCulture) / 1000);
 
     private static Re2Regex Create(string pattern, bool anchored)
     {
