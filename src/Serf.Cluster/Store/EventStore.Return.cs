@@ -19,6 +19,9 @@ internal sealed partial class EventStore
     /// <inheritdoc cref="StoreHeader.Joining"/>
     internal ulong Joining => _head.Joining;
 
+    /// <inheritdoc cref="StoreHeader.FirstStart"/>
+    internal FirstStart? FirstStart => _head.FirstStart;
+
     /// <summary>The agent ends, and adds no more events.</summary>
     public void Close()
     {
@@ -46,6 +49,12 @@ internal sealed partial class EventStore
             _head.Joining = hash;
             _ = WriteHead();
         }
+    }
+
+    internal void SetFirstStart(FirstStart start)
+    {
+        _head.FirstStart = start;
+        _ = WriteHead();
     }
 
     /// <summary>The events of earlier agents are not meant for this cluster. No node gets them any more.</summary>

@@ -57,6 +57,32 @@ public sealed class StartCutoffTests
     }
 
     [Fact]
+    public void It_still_runs_no_earlier_event_after_a_restart_of_its_own()
+    {
+        SerfHost seed = Start("seed");
+        SerfHost member = Start("member");
+        Join(member, seed);
+        _world.Kill(seed);
+        Send(member, "old");
+        _world.Run(20);
+        _world.Kill(member);
+        seed = Start("seed");
+        SerfHost added = Start("new");
+        Join(added, seed);
+        _world.Kill(added);
+        member = Start("member");
+        Join(member, seed);
+        Send(member, "missed");
+
+        added = Start("new");
+        Join(added, seed);
+        _world.Run(90);
+
+        Assert.Equal(["old", "missed"], NamesOn(seed));
+        Assert.Equal(["missed"], NamesOn(added));
+    }
+
+    [Fact]
     public void A_new_seed_gets_every_event_since_a_restarted_member_has_joined_it()
     {
         SerfHost first = Start("first");

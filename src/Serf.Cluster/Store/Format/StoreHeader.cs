@@ -81,6 +81,9 @@ internal sealed class StoreHeader
     /// </summary>
     public ulong Joining { get; set; }
 
+    /// <summary>Null unless the node has joined through a peer that may have been behind.</summary>
+    public FirstStart? FirstStart { get; set; }
+
     /// <summary>The file is out of date because the last write failed.</summary>
     public bool IsUnwritten { get; private set; }
 
@@ -259,6 +262,11 @@ internal sealed class StoreHeader
         {
             lines.Add($"joining {Joining}");
         }
+
+        if (FirstStart is { Own: >= 0, ByPeer: >= 0 } start)
+        {
+            lines.Add($"first-start {start.Own} {start.ByPeer}");
+        }
     }
 
     private static string CheckOf(ReadOnlySpan<byte> content) => $"check {Crc32.HashToUInt32(content):x8}";
@@ -319,6 +327,9 @@ internal sealed class StoreHeader
                 break;
             case ["joining", string hash]:
                 Joining = Number(hash);
+                break;
+            case ["first-start", string own, string byPeer]:
+                FirstStart = new FirstStart(checked((long)Number(own)), checked((long)Number(byPeer)));
                 break;
             default:
                 // A later version may add lines that this one need not know.

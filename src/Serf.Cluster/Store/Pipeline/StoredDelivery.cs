@@ -67,7 +67,9 @@ internal sealed class StoredDelivery
         Writer = new StoreWriter(node, store.Store, store.Runner, eventState, dispatcher, OnRejected);
         _lastTime = Writer.LastTimes.GetValueOrDefault(_sender);
         _reorderBuffer = new ReorderBuffer(eventState, Writer);
-        Cutoff = new StartCutoff(node, eventState, Writer.HasPast);
+        Cutoff = new StartCutoff(
+            node, eventState, Writer.HasPast, store.Store.FirstStart,
+            start => Writer.Run(opened => opened.SetFirstStart(start)));
         Fetcher = new EventFetcher(node, eventState, Writer, _reorderBuffer, peers, broadcasts, Cutoff);
         _gapRecovery = new GapRecovery(node, eventState, Writer, _reorderBuffer, Fetcher, members, peers);
         Unsent = new UnsentEvents(node, store.Store, eventState, Writer, recordOwn, members, broadcasts, _sender);

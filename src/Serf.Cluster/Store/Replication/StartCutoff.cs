@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Store.Format;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Store.Replication;
@@ -9,7 +10,9 @@ namespace Serf.Cluster.Store.Replication;
 /// (<c>docs/protocol/events.md#new-nodes</c>). That peer's event clock is then too low to exclude them.
 /// </summary>
 /// <param name="hadPast">The store had been in a cluster before this start.</param>
-internal sealed class StartCutoff(NodeContext node, UserEventState eventState, bool hadPast)
+/// <param name="earlier">What an earlier agent has saved; null for nothing.</param>
+internal sealed class StartCutoff(
+    NodeContext node, UserEventState eventState, bool hadPast, FirstStart? earlier, Action<FirstStart> save)
 {
     private const int SenderCountMax = 16384;
 
@@ -26,17 +29,32 @@ internal sealed class StartCutoff(NodeContext node, UserEventState eventState, b
     private long? _startByPeer;
     private Instant _startedAt;
 
+    // The time from an earlier agent's start to this one's; null if this agent is the first.
+    private long? _earlierMilliseconds;
+
     /// <summary>This node has been down, and members may have events that it has not heard of.</summary>
     public bool MayBeBehind => hadPast && (!eventState.IsContacted || node.Swim.Now < _startedAt + _returnTime);
 
-    public void Start(Instant now) => _startedAt = now;
+    public void Start(Instant now)
+    {
+        _startedAt = now;
+
+        // The node has restarted before those that know the most may have come.
+        if (earlier is { } first && node.WallTime - first.Own is >= 0 and long age
+            && age < _returnTime.TotalMilliseconds)
+        {
+            (_startByPeer, _earlierMilliseconds) = (first.ByPeer, age);
+        }
+    }
 
     /// <summary>This node is new, and begins with the event clock of this peer.</summary>
     public void Arrive(StoreDigest? peer, Instant now)
     {
         if (peer is { MayBeBehind: true })
         {
+            _earlierMilliseconds = null;
             _startByPeer = StartBy(peer.WallTime, now);
+            save(new FirstStart(StartBy(node.WallTime, now), _startByPeer.Value));
         }
     }
 
@@ -60,8 +78,17 @@ internal sealed class StartCutoff(NodeContext node, UserEventState eventState, b
         }
 
         long sentAt = origin.IsKnown ? origin.SentAt : fetched.AcceptedAt;
-        return sentAt < _startBySender.GetValueOrDefault(origin.Sender, startByPeer) - MarginMilliseconds;
+        long start = _startBySender.GetValueOrDefault(origin.Sender, startByPeer);
+
+        // This node's clock may have been set back between its agents.
+        if (_earlierMilliseconds is not null)
+        {
+            start = Math.Min(start, startByPeer);
+        }
+
+        return sentAt < start - MarginMilliseconds;
     }
 
-    private long StartBy(long wallTime, Instant now) => wallTime - (long)(now - _startedAt).TotalMilliseconds;
+    private long StartBy(long wallTime, Instant now) =>
+        wallTime - (long)(now - _startedAt).TotalMilliseconds - (_earlierMilliseconds ?? 0);
 }
