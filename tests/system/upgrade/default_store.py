@@ -5,7 +5,7 @@ import sys
 from pathlib import Path
 
 from cluster import Program
-from harness import Failure, PlainAgent, kill, wait_for
+from harness import Failure, PlainAgent, attempt, kill, wait_for
 
 
 class Scenario:
@@ -31,22 +31,38 @@ class Scenario:
         self.expect("new", "missed-by-old", "old", "missed-by-new", "again")
 
     def visit_two_clusters(self) -> None:
-        """Each is one node of the earlier release, and has a job."""
-        servers = [PlainAgent(self.old.path, name, host, self.root, f"-event-store={name}.store")
-                   for name, host in (("staging", "127.0.41.3"), ("production", "127.0.41.4"))]
-        for server in servers:
+        """The laptop has a waiting job of the first, so its join into the second fails."""
+        staging, production = self.found_cluster("staging", 10), self.found_cluster("production", 20)
+        self.visit(staging)
+        refusal = attempt(self.new.path, "agent", *self.laptop(production).flags, seconds=30)
+        if refusal.returncode == 0 or "-take-along" not in refusal.stdout:
+            raise Failure(f"the laptop's join into {production} has printed {refusal.stdout}")
+        if jobs_on(production) != ["from-production"]:
+            raise Failure(f"the laptop has brought {jobs_on(production)} to {production}")
+        self.visit(staging)
+
+    def found_cluster(self, name: str, number: int) -> PlainAgent:
+        """Two nodes of the earlier release with a job. A node that has met nobody would not be another cluster."""
+        first = PlainAgent(self.old.path, name, f"127.0.41.{number}", self.root, f"-event-store={name}.store")
+        second = PlainAgent(self.old.path, f"{name}2", f"127.0.41.{number + 1}", self.root,
+                            f"-event-store={name}2.store", f"-join={first.host}")
+        for server in first, second:
             self.agents.append(server)
             server.start()
-            server.run("queue", "-create", "mail")
-            server.run("event", "mail", f"from-{server}")
-        for server in servers * 2:
-            laptop = PlainAgent(self.new.path, "laptop", "127.0.41.5", self.root, f"-join={server.host}")
-            self.agents.append(laptop)
-            laptop.start()
-            wait_for(f"the laptop has the job of {server}", lambda: f"from-{server}" in jobs_on(laptop))
-            if jobs_on(laptop) != [f"from-{server}"]:
-                raise Failure(f"the laptop has brought {jobs_on(laptop)} to {server}")
-            self.stop()
+        first.run("wait", "-alive=2")
+        first.run("queue", "-create", "mail")
+        first.run("event", "mail", f"from-{name}")
+        return first
+
+    def laptop(self, server: PlainAgent) -> PlainAgent:
+        return PlainAgent(self.new.path, "laptop", "127.0.41.5", self.root, f"-join={server.host}")
+
+    def visit(self, server: PlainAgent) -> None:
+        laptop = self.laptop(server)
+        self.agents.append(laptop)
+        laptop.start()
+        wait_for(f"the laptop has only the job of {server}", lambda: jobs_on(laptop) == [f"from-{server}"])
+        self.stop()
 
     def begin(self) -> None:
         self.sender.start()
