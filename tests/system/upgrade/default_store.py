@@ -5,7 +5,7 @@ import sys
 from pathlib import Path
 
 from cluster import Program
-from harness import Failure, PlainAgent, attempt, kill, wait_for
+from harness import Failure, PlainAgent, kill, wait_for
 
 
 class Scenario:
@@ -31,18 +31,23 @@ class Scenario:
         self.expect("new", "missed-by-old", "old", "missed-by-new", "again")
 
     def visit_two_clusters(self) -> None:
-        """The laptop has a waiting job of the first, so its join into the second fails."""
+        """The laptop has accepted a job in the first, so its join into the second fails."""
         staging, production = self.found_cluster("staging", 10), self.found_cluster("production", 20)
-        self.visit(staging)
-        refusal = attempt(self.new.path, "agent", *self.laptop(production).flags, seconds=30)
-        if refusal.returncode == 0 or "-take-along" not in refusal.stdout:
-            raise Failure(f"the laptop's join into {production} has printed {refusal.stdout}")
+        production.run("event", "mail", "from-production")
+        self.visit(staging).run("event", "mail", "from-staging")
+        self.stop()
+        refused = self.laptop(production)
+        refused.launch()
+        wait_for("the laptop's start has failed", lambda: refused.process.poll() is not None, 30)
+        if refused.process.returncode == 0 or "-take-along" not in refused.log.read_text():
+            raise Failure(f"the laptop's join into {production} does not name the way to take its job along")
         if jobs_on(production) != ["from-production"]:
             raise Failure(f"the laptop has brought {jobs_on(production)} to {production}")
-        self.visit(staging)
+        laptop = self.visit(staging)
+        wait_for("the laptop still has its job", lambda: jobs_on(laptop) == ["from-staging"])
 
     def found_cluster(self, name: str, number: int) -> PlainAgent:
-        """Two nodes of the earlier release with a job. A node that has met nobody would not be another cluster."""
+        """Two nodes of the earlier release with a queue. A node that has met nobody would not be another cluster."""
         first = PlainAgent(self.old.path, name, f"127.0.41.{number}", self.root, f"-event-store={name}.store")
         second = PlainAgent(self.old.path, f"{name}2", f"127.0.41.{number + 1}", self.root,
                             f"-event-store={name}2.store", f"-join={first.host}")
@@ -51,18 +56,17 @@ class Scenario:
             server.start()
         first.run("wait", "-alive=2")
         first.run("queue", "-create", "mail")
-        first.run("event", "mail", f"from-{name}")
         return first
 
     def laptop(self, server: PlainAgent) -> PlainAgent:
-        return PlainAgent(self.new.path, "laptop", "127.0.41.5", self.root, f"-join={server.host}")
+        self.agents.append(PlainAgent(self.new.path, "laptop", "127.0.41.5", self.root, f"-join={server.host}"))
+        return self.agents[-1]
 
-    def visit(self, server: PlainAgent) -> None:
+    def visit(self, server: PlainAgent) -> PlainAgent:
         laptop = self.laptop(server)
-        self.agents.append(laptop)
         laptop.start()
-        wait_for(f"the laptop has only the job of {server}", lambda: jobs_on(laptop) == [f"from-{server}"])
-        self.stop()
+        wait_for("the laptop knows the queue", lambda: "mail" in laptop.attempt("queue").stdout)
+        return laptop
 
     def begin(self) -> None:
         self.sender.start()
