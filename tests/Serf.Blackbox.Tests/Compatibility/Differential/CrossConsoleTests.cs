@@ -60,12 +60,12 @@ public sealed class CrossConsoleTests : CrossTest
             new("a start join with replay", corner => Live(
                 corner, () => ["-replay", $"-join={corner.First.Gossip}", $"-join={corner.First.Address}:1"],
                 corner => Signals(corner, Signal.Terminate))),
-            new("a retried join", corner => Live(
+            new("a retried join", corner => WithMeetingLast(Live(
                 corner, () => [$"-retry-join={corner.First.Gossip}"], corner =>
             {
                 corner.Agents[1].Process.WaitForOutput("Join completed.");
                 Signals(corner, Signal.Terminate);
-            })),
+            }))),
             new("IPv6", SixthVersion),
         ];
         RunMatrix(corners, script, new DifferenceTable(AllowedDifference.QueryLines));
@@ -179,6 +179,13 @@ public sealed class CrossConsoleTests : CrossTest
         int status = process.WaitForExit(Patience);
         return new CliResult(WithoutChance(process.Output), process.Error, status);
     }
+
+    // The other agent remembers this one from its last life, and may reach it before its first join.
+    private static CliResult WithMeetingLast(CliResult life) => life with
+    {
+        Output = string.Join('\n', life.Output.Split('\n')
+            .OrderBy(static line => line.Contains("EventMemberJoin: other", StringComparison.Ordinal))),
+    };
 
     private static string WithoutChance(string output) =>
         Masks.WithoutRecordsOfNobody(_race.Replace(output, string.Empty));
