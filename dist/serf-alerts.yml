@@ -133,7 +133,7 @@ groups:
     annotations:
       summary: "The handler for {{ $labels.name }} is far behind on {{ $labels.member }}"
       description: >-
-        Its backlog takes half of the event store, which drops the oldest events when it is full. Mend the handler or
+        Its backlog takes half of the event store, which drops the oldest events when it is full. Fix the handler or
         make it faster, send less, or raise event_store_size.
   - alert: SerfHandlerHangs
     expr: max by (job, name, member) (serf_alarm{kind="handler-hangs"})

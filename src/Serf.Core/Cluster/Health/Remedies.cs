@@ -28,11 +28,11 @@ internal static class Remedies
     public const string OfHangingHandler = "Kill its process. Give it the option timeout:, within which a long run "
         + "raises no alarm. To see there what runs: serf handlers";
 
-    public const string OfHandlerBehind = "A full store drops the oldest events. Mend the handler or make it faster, "
+    public const string OfHandlerBehind = "A full store drops the oldest events. Fix the handler or make it faster, "
         + "send less, or raise event_store_size. To see there what it waits for: serf handlers";
 
     public static string OfFailedEvents(string name) =>
-        $"Mend the cause, and run: serf event -retry-failed {ShellWord.Of(name, "NAME")}";
+        $"Fix the cause, and run: serf event -retry-failed {ShellWord.Of(name, "NAME")}";
 
     /// <summary>For a failure that no event store keeps.</summary>
     /// <param name="id">Empty unless the run was for a user event.</param>
