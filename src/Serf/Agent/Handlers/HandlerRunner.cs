@@ -87,6 +87,7 @@ internal sealed class HandlerRunner : IAgentHandlers, IDisposable
             }
 
             Loop.Scheduler.Configure(handlers, end);
+            Loop.UpdateStates(Environment.TickCount64);
         });
         if (handlers.Count > 0 || _hasStore)
         {
