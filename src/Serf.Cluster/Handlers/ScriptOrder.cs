@@ -184,7 +184,9 @@ internal sealed class ScriptOrder(HandlerScheduler scheduler, IHandlerHost host,
     {
         if (holder.Running is UserEvent running)
         {
-            return running.Files is not { IsFetchOnly: true };
+            // A rollout's transfer runs no script, but the script's next event waits for it.
+            return running.Files is not { IsFetchOnly: true } || holder.Stored?.HasEarlierRun(run.Arrival) == true
+                || MayReadEarlier(holder, run);
         }
 
         // An extension holds back an event only for a limited time.

@@ -140,6 +140,20 @@ internal sealed class StoredEventQueue : HandlerSource
         return _waiting.Count + _retries.Count + unread;
     }
 
+    /// <summary>An event that arrived before this waits in memory, and does more than fetch files.</summary>
+    public bool HasEarlierRun(Arrival arrival)
+    {
+        foreach (HandlerInvocation waiting in _waiting)
+        {
+            if (waiting.Event is not UserEvent { Files.IsFetchOnly: true })
+            {
+                return waiting.Arrival.IsBefore(arrival);
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>The position of the first event that the handler needs, as far as that is known.</summary>
     public ulong FirstNeeded => IsOpening ? 0 : Progress.First;
 
