@@ -68,8 +68,7 @@ internal sealed class KnownStores(NodeContext node, VoteStore store, IMemberView
     }
 
     /// <summary>Those that keep the members from making their first set: they are down, or too old.</summary>
-    public List<ByteString> Missing() => [.. Others().Where(
-        name => !OncePeers.IsLive(members.Find(name.Span)) && members.Find(name.Span) is not { LacksStore: true })];
+    public List<ByteString> Missing() => [.. Others().Where(IsMissing)];
 
     /// <summary>
     /// Forgets nodes that are long gone. While there is no set, only the larger side of a partition may do that.
@@ -93,6 +92,17 @@ internal sealed class KnownStores(NodeContext node, VoteStore store, IMemberView
         {
             ForgetAll(name => members.Find(name.Span) is null);
         }
+    }
+
+    private bool IsMissing(ByteString name)
+    {
+        // A power failure may have undone the call of Forget at its removal.
+        if (members.Find(name.Span) is not { } member)
+        {
+            return !absent.IsRetired(name);
+        }
+
+        return !OncePeers.IsLive(member) && !member.LacksStore;
     }
 
     private void ForgetAll(Func<ByteString, bool> isGone) => store.Voters.Where(isGone).ToList().ForEach(Forget);
