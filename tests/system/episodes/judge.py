@@ -72,7 +72,7 @@ def lost_jobs(ledger: Ledger) -> Iterator[str]:
 
 
 def repeated_jobs(ledger: Ledger) -> Iterator[str]:
-    """A job runs again only if its worker has died, or was cut off (docs/jobs.md)."""
+    """A job runs again only if its worker has died, was cut off, or has stopped alone (docs/jobs.md)."""
     last_runs: dict[str, Run] = {}
     for run in ledger.jobs.runs():
         earlier = last_runs.get(run.payload)
@@ -80,7 +80,7 @@ def repeated_jobs(ledger: Ledger) -> Iterator[str]:
         if earlier is None or run.payload not in ledger.jobs.sent:
             continue
         sent, worker = ledger.jobs.sent[run.payload], ledger.lives[earlier.life]
-        if earlier.start in worker.killed_starts:
+        if earlier.start in worker.killed_starts | worker.lone_starts:
             continue
         if any(start - JOB_SECONDS <= sent.ended_at and sent.began_at <= end for start, end in ledger.separations):
             continue

@@ -14,6 +14,8 @@ class Life:
     joined_at: float = math.inf
     is_over: bool = False
     killed_starts: set[int] = field(default_factory=set)
+    # The agents that stopped while no other member was up, and warned that their last jobs may run again.
+    lone_starts: set[int] = field(default_factory=set)
     full_periods: list[tuple[float, float]] = field(default_factory=list)
     has_reported_loss: bool = False
 

@@ -58,7 +58,10 @@ class Machine(Agent):
         self.is_ready = False
         if how == signal.SIGKILL:
             self.life.killed_starts.add(self._start_count)
+        earlier_size = self.log.stat().st_size
         self.end(how, 60)
+        if b"no other member has confirmed the last results" in self.log.read_bytes()[earlier_size:]:
+            self.life.lone_starts.add(self._start_count)
 
     def send(self, book: Book, number: int, fault: str, *arguments: str) -> None:
         life, began_at = self.life, elapsed()
