@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster.Members;
 using Serf.Primitives;
@@ -74,6 +75,9 @@ internal abstract partial class ClusterNode : IPartObserver
             Files.OnEventAccepted(userEvent, files, now);
         }
     }
+
+    void IPartObserver.OnEventsSkipped(List<UserEvent> events, Instant now) =>
+        Array.ForEach(_extensions, extension => extension.OnEventsSkipped(events, now));
 
     void IPartObserver.OnEventSent(UserEvent userEvent, Instant now)
     {

@@ -83,6 +83,11 @@ internal interface INodeExtension
     {
     }
 
+    /// <summary>A new node has fetched events from before its start. Its handlers do not get them.</summary>
+    void OnEventsSkipped(List<UserEvent> events, Instant now)
+    {
+    }
+
     /// <summary>A stored event of this node is queued for gossip.</summary>
     void OnEventSent(UserEvent userEvent, Instant now)
     {

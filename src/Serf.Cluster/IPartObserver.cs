@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 
@@ -42,6 +43,9 @@ internal interface IPartObserver
 
     /// <inheritdoc cref="INodeExtension.OnEventAccepted"/>
     void OnEventAccepted(UserEvent userEvent, Instant now);
+
+    /// <inheritdoc cref="INodeExtension.OnEventsSkipped"/>
+    void OnEventsSkipped(List<UserEvent> events, Instant now);
 
     /// <inheritdoc cref="INodeExtension.OnEventSent"/>
     void OnEventSent(UserEvent userEvent, Instant now);

@@ -184,6 +184,9 @@ internal sealed class JobsExtension : INodeExtension
 
     void INodeExtension.OnEventAccepted(UserEvent userEvent, Instant now) => WorkQueue.Accept(userEvent, now);
 
+    void INodeExtension.OnEventsSkipped(List<UserEvent> events, Instant now) =>
+        WorkQueue.Handover?.AddSkipped(events, now);
+
     void INodeExtension.OnEventSent(UserEvent userEvent, Instant now) => WorkQueue.Grantor.RecordSent(userEvent, now);
 
     void INodeExtension.OnEventRetimed(EventId stored, EventId sent, Instant now) =>

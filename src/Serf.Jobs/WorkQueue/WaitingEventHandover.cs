@@ -161,6 +161,14 @@ internal sealed class WaitingEventHandover(
         }
     }
 
+    /// <summary>Keeps the waiting ones of the events that were sent before this node's start.</summary>
+    public void AddSkipped(List<UserEvent> events, Instant now)
+    {
+        List<JobRecord> records = events.FindAll(static one => one.Origin.Class == EventClass.Waiting)
+            .ConvertAll(one => new WaitingEvent(one, Math.Max(node.WallTime - one.AcceptedAt, 0)).Record);
+        Add(records, new Wanted(StoredFrom, []), isHandover: false, now);
+    }
+
     private static EventId IdOf(WaitingEvent waiting) => JobClassifier.OriginalOf(waiting.Event).Id;
 
     // A name with many events leaves some room to those with few.

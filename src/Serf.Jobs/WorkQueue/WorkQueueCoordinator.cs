@@ -90,7 +90,6 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue, IQueueDirecto
         _withdrawals = new EventWithdrawals(node, eventState, _table, _registry, stored?.Unsent, _unhandled);
         _classifier = new JobClassifier(
             node, eventState, _table, _registry, _updater, _unhandled, _withdrawals, OnJobAdded, OnEpochChanged);
-        WaitingEventHandover? handover = null;
         if (store is not null && stored is not null)
         {
             JobJournalReader reader = new(store, _table, _unhandled, node.Log);
@@ -108,7 +107,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue, IQueueDirecto
                 node, stored.Writer, _table, _classifier, _updater, _unhandled!, _withdrawals,
                 now => _registry.OnChanged(now, isForced: true));
             _unhandled!.OnStale = _scanner.Recount;
-            handover = new WaitingEventHandover(
+            Handover = new WaitingEventHandover(
                 node, eventState, _table, stored.Writer, _registry, _classifier, _unhandled, _scanner);
         }
         else if (node.Effects.Identity is not null)
@@ -131,7 +130,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue, IQueueDirecto
         _shutdown = new QueueShutdown(node, _peers, _table, _attempts, _replicator, Collisions, _registry, _unhandled);
         _antiEntropy = new JobAntiEntropy(
             node, eventState, _peers, peers.Transfers, _table, _classifier, _updater, _withdrawals, stored?.Unsent,
-            handover, OnTableKnown, _shutdown.RecordAsked);
+            Handover, OnTableKnown, _shutdown.RecordAsked);
         _arrivals = new ArrivalWaits(node, _table, _peers, _antiEntropy, stored?.Writer, MayLackJobs);
         Administration = new QueueAdministration(
             node, eventState, _peers, _table, _classifier, _updater, _attempts, _registry, _guard, _requester,
@@ -144,6 +143,9 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue, IQueueDirecto
     }
 
     public LeaseGrantor Grantor { get; }
+
+    /// <summary>Null without an event store.</summary>
+    public WaitingEventHandover? Handover { get; }
 
     public JobCollisionResolver Collisions { get; }
 

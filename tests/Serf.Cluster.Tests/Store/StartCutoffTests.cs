@@ -105,6 +105,54 @@ public sealed class StartCutoffTests
         Assert.Equal(["one", "two"], NamesOn(seed).Where(static name => name is "old" or "one" or "two"));
     }
 
+    [Fact]
+    public void New_nodes_that_have_met_each_other_first_run_no_earlier_event()
+    {
+        SerfHost behind = Start("behind");
+        SerfHost member = Start("member");
+        Join(member, behind);
+        Send(member, "first");
+        _world.Kill(behind);
+        Send(member, "old");
+        _world.Run(20);
+        _world.Kill(member);
+        SerfHost seed = Start("seed");
+        SerfHost added = Start("new");
+        Join(added, seed);
+
+        Join(Start("behind"), seed);
+        member = Start("member");
+        Join(member, seed);
+        Send(member, "fresh");
+        _world.Run(90);
+
+        Assert.Equal(["fresh"], NamesOn(seed));
+        Assert.Equal(["fresh"], NamesOn(added));
+    }
+
+    [Fact]
+    public void A_known_sender_whose_clock_is_set_back_for_a_while_loses_no_event()
+    {
+        SerfHost seed = Start("seed");
+        Join(Start("member"), seed);
+        _world.Kill(seed);
+        seed = Start("seed");
+        SerfHost added = Start("new");
+        Join(added, seed);
+        Send(seed, "heard");
+
+        _world.Net.PacketPasses = (_, to) => to != added;
+        seed.Skew = TimeSpan.FromHours(-1);
+        Send(seed, "missed");
+        seed.Skew = TimeSpan.Zero;
+        _world.Run(2);
+        _world.Net.PacketPasses = (_, _) => true;
+        Send(seed, "last");
+        _world.Run(90);
+
+        Assert.Equal(["heard", "missed", "last"], NamesOn(added));
+    }
+
     private static IEnumerable<string> NamesOn(SerfHost host) =>
         host.Delivered.OfType<UserEvent>().Select(static one => one.Name.ToString());
 

@@ -159,7 +159,12 @@ internal sealed class StoredDelivery
     {
         Writer.Ages.Learn(digest);
         OtherRuns.Record(digest, clusterTime);
-        Cutoff.RecordClock(EventOrigin.HashOf(digest.Node.Span), digest.WallTime, now);
+        if (digest.Lineages.Exists(lineage => !Writer.Lineages.Exists(own => own.Id == lineage.Id)))
+        {
+            Cutoff.MeetOlder(digest, now);
+        }
+
+        Cutoff.RecordClocks(EventOrigin.HashOf(digest.Node.Span), digest.WallTime, clusterTime, now);
     }
 
     /// <summary>The node has met a peer for the first time since its start.</summary>
@@ -188,7 +193,7 @@ internal sealed class StoredDelivery
             userEvent.Origin = userEvent.Origin with { Class = _node.Queues.ClassOf(userEvent) };
         }
 
-        Cutoff.RecordClock(userEvent.Origin.Sender, userEvent.Origin.SentAt, now);
+        Cutoff.RecordClocks(userEvent.Origin.Sender, userEvent.Origin.SentAt, userEvent.LamportTime, now);
         if (CatchUp.IsReplaying)
         {
             CatchUp.ReleaseUntil(userEvent.LamportTime, now);

@@ -207,6 +207,7 @@ internal sealed class EventFetcher(
         if (events.FindAll(cutoff.Excludes) is [_, ..] excluded)
         {
             writer.Run(store => store.KeepForPeers(excluded));
+            Node.Observer.OnEventsSkipped(excluded, now);
         }
 
         List<UserEvent> update = [];

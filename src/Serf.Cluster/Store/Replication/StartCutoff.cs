@@ -22,18 +22,22 @@ internal sealed class StartCutoff(
     // After a restart of several nodes, those that know the most may come last.
     private static readonly TimeSpan _returnTime = TimeSpan.FromMinutes(10);
 
-    // This node's start by the wall clock of each sender, so that a wrong clock excludes no new event.
-    private readonly Dictionary<uint, long> _startBySender = [];
+    private readonly Dictionary<uint, Sender> _senders = [];
 
-    // The same by the clock of the peer that may have been behind; null if there was none.
+    // This node's start by the wall clock of the peer that may have been behind; null if there was none.
     private long? _startByPeer;
     private Instant _startedAt;
+    private bool _isNew;
 
     // The time from an earlier agent's start to this one's; null if this agent is the first.
     private long? _earlierMilliseconds;
 
-    /// <summary>This node has been down, and members may have events that it has not heard of.</summary>
-    public bool MayBeBehind => hadPast && (!eventState.IsContacted || node.Swim.Now < _startedAt + _returnTime);
+    /// <summary>
+    /// This node has been down, or has the event clock of one that has. Members may have events that it lacks.
+    /// </summary>
+    public bool MayBeBehind => (hadPast || _startByPeer is not null) && (!eventState.IsContacted || IsRecent);
+
+    private bool IsRecent => node.Swim.Now < _startedAt + _returnTime;
 
     public void Start(Instant now)
     {
@@ -50,6 +54,7 @@ internal sealed class StartCutoff(
     /// <summary>This node is new, and begins with the event clock of this peer.</summary>
     public void Arrive(StoreDigest? peer, Instant now)
     {
+        _isNew = true;
         if (peer is { MayBeBehind: true })
         {
             _earlierMilliseconds = null;
@@ -58,12 +63,24 @@ internal sealed class StartCutoff(
         }
     }
 
-    /// <param name="wallTime">A time that the sender's clock has reached.</param>
-    public void RecordClock(uint sender, long wallTime, Instant now)
+    /// <summary>The peer has a lineage that this node lacks.</summary>
+    /// <remarks>If the seed was replaced while all others were down, new nodes first meet only each other.</remarks>
+    public void MeetOlder(StoreDigest peer, Instant now)
     {
-        if (_startByPeer is not null && wallTime > 0 && _startBySender.Count < SenderCountMax)
+        if (_isNew && IsRecent && _startByPeer is null)
         {
-            _startBySender[sender] = StartBy(wallTime, now);
+            Arrive(peer, now);
+        }
+    }
+
+    /// <summary>A live event or a digest has shown the clocks of a sender.</summary>
+    public void RecordClocks(uint sender, long wallTime, ulong lamportTime, Instant now)
+    {
+        bool isKnown = _senders.TryGetValue(sender, out Sender known);
+        if (_startByPeer is not null && wallTime > 0 && (isKnown || _senders.Count < SenderCountMax))
+        {
+            ulong newFrom = isKnown ? Math.Min(known.NewFrom, lamportTime) : lamportTime;
+            _senders[sender] = new Sender(StartBy(wallTime, now), newFrom);
         }
     }
 
@@ -77,8 +94,14 @@ internal sealed class StartCutoff(
             return false;
         }
 
+        bool isKnown = _senders.TryGetValue(origin.Sender, out Sender sender);
+        if (isKnown && fetched.LamportTime >= sender.NewFrom)
+        {
+            return false;
+        }
+
         long sentAt = origin.IsKnown ? origin.SentAt : fetched.AcceptedAt;
-        long start = _startBySender.GetValueOrDefault(origin.Sender, startByPeer);
+        long start = isKnown ? sender.Start : startByPeer;
 
         // This node's clock may have been set back between its agents.
         if (_earlierMilliseconds is not null)
@@ -91,4 +114,8 @@ internal sealed class StartCutoff(
 
     private long StartBy(long wallTime, Instant now) =>
         wallTime - (long)(now - _startedAt).TotalMilliseconds - (_earlierMilliseconds ?? 0);
+
+    /// <param name="Start">This node's start by the sender's wall clock, which may be wrong.</param>
+    /// <param name="NewFrom">Its events from this Lamport time on are new, even if its wall clock is set back.</param>
+    private readonly record struct Sender(long Start, ulong NewFrom);
 }
