@@ -10,17 +10,21 @@ namespace Serf.Cluster.Store;
 /// <summary>
 /// The files of a default store (<c>docs/protocol/event-store.md#the-default-store</c>). Nobody has asked for that
 /// store, so its disk must not stop events. From the first write that fails until <see cref="Save"/> succeeds, all
-/// changes stay in memory. The size limit of the store limits them.
+/// changes stay in memory, and in the <see cref="UnsavedLog"/>. The size limit of the store limits them.
 /// </summary>
 internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStoreDirectory
 {
-    /// <summary>Tells the next agent that the files lack events. It is empty, so a full disk has room for it.</summary>
-    public const string MarkerFile = "unsaved";
-
     // The files that differ from those on the disk. Null stands for a removed one.
     private readonly SortedDictionary<string, ByteBuffer?> _changed = new(StringComparer.Ordinal);
+
+    // Those whose change neither the disk nor the log has yet, with the number of bytes that are unchanged.
+    private readonly SortedDictionary<string, int> _unlogged = new(StringComparer.Ordinal);
+    private readonly UnsavedLog _unsaved = new(disk);
     private bool _isReported;
     private UnsavedProgress _progress;
+
+    // The last agent has left no progress, so this one's would understate what has run.
+    private bool _lacksProgress;
 
     // What the disk has of that progress; null for nothing.
     private UnsavedProgress? _marked = UnsavedProgress.Find(disk);
@@ -38,6 +42,27 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
 
     /// <summary>No handler starts for later events, so they are no progress.</summary>
     public bool HasEnded { get; set; }
+
+    /// <summary>Takes over the changes that the last agent could not save.</summary>
+    /// <returns>False if it has left none, or not all.</returns>
+    public bool TryRecover()
+    {
+        bool isRecovered = _unsaved.TryReplay(Rewrite, file => _changed[file] = null);
+        _lacksProgress = !isRecovered && _marked is null && StoreSalvage.Find(disk, UnsavedLog.File) is not null;
+        _unsaved.Reserve();
+        return isRecovered;
+
+        void Rewrite(string file, int offset, ReadOnlySpan<byte> bytes)
+        {
+            // A shorter file was removed or replaced later, and the disk has taken that change.
+            ByteBuffer content = Load(file);
+            if (offset <= content.Length)
+            {
+                content.Truncate(offset);
+                content.Write(bytes);
+            }
+        }
+    }
 
     public string PathOf(string file) => disk.PathOf(file);
 
@@ -77,7 +102,9 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
             return Error;
         }
 
-        Load(file).Write(bytes);
+        ByteBuffer content = Load(file);
+        content.Write(bytes);
+        RecordChange(file, content.Length - bytes.Length);
         return null;
     }
 
@@ -89,6 +116,7 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
             _ = Load(file);
         }
 
+        _unsaved.Sync();
         return IsStrict ? Error : null;
     }
 
@@ -99,6 +127,8 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
             ByteBuffer copy = new();
             copy.Write(content);
             _changed[file] = copy;
+            RecordChange(file, 0);
+            _unsaved.Sync();
         }
 
         return null;
@@ -110,6 +140,7 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
         {
             ByteBuffer content = Load(file);
             content.Truncate((int)Math.Min(size, content.Length));
+            RecordChange(file, content.Length);
         }
 
         return null;
@@ -121,6 +152,8 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
         {
             _changed[newName] = Load(file);
             _changed[file] = null;
+            RecordChange(newName, 0);
+            RecordChange(file, 0);
         }
 
         return null;
@@ -140,7 +173,7 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
         }
 
         // The markers stay until Save has written all changes.
-        if (file.StartsWith(MarkerFile, StringComparison.Ordinal))
+        if (file.StartsWith(UnsavedLog.File, StringComparison.Ordinal))
         {
             return;
         }
@@ -153,6 +186,8 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
         {
             _changed[file] = null;
         }
+
+        RecordChange(file, 0);
     }
 
     /// <summary>Tries to write the changes that are in memory.</summary>
@@ -164,7 +199,7 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
         }
         else if (WriteChanged() is null)
         {
-            disk.Remove(MarkerFile);
+            _unsaved.End();
             Unmark();
             Error = null;
         }
@@ -182,7 +217,7 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
 
     private void Mark(UnsavedProgress progress)
     {
-        if (Error is null || _marked == progress)
+        if (Error is null || _marked == progress || (_marked is null && (_unsaved.IsWhole || _lacksProgress)))
         {
             return;
         }
@@ -207,6 +242,33 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
         }
     }
 
+    private void RecordChange(string file, int unchangedSize)
+    {
+        _unlogged[file] = Math.Min(unchangedSize, _unlogged.GetValueOrDefault(file, int.MaxValue));
+        if (Error is not null)
+        {
+            LogChanges();
+        }
+    }
+
+    private void LogChanges()
+    {
+        foreach ((string file, int unchangedSize) in _unlogged)
+        {
+            if (_changed.GetValueOrDefault(file) is { } content)
+            {
+                _unsaved.Write(file, unchangedSize, content.Written[unchangedSize..]);
+            }
+            else
+            {
+                _unsaved.Remove(file);
+            }
+        }
+
+        _unlogged.Clear();
+        Mark(_marked ?? _progress);
+    }
+
     // What the start has put off is written before any other change.
     private bool IsWritable() => Error is null && (_changed.Count == 0 || IsDone(WriteChanged()));
 
@@ -225,8 +287,10 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
             }
 
             _changed.Remove(file);
+            _unlogged.Remove(file);
         }
 
+        _lacksProgress = false;
         return null;
     }
 
@@ -238,8 +302,8 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
         }
 
         Error = error;
-        _ = disk.Append(MarkerFile, []);
-        Mark(_marked ?? _progress);
+        _unsaved.Begin();
+        LogChanges();
 
         // A disk that is nearly full fails and recovers all the time.
         if (!_isReported)
@@ -261,6 +325,9 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
             if (!isChanged && StoreSalvage.Find(disk, file) is { } found)
             {
                 StoreSalvage.Read(disk, found, content);
+
+                // The log continues these bytes, so they must survive a power failure.
+                _ = disk.Sync(file);
             }
 
             _changed[file] = content;

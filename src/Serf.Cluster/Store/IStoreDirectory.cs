@@ -32,6 +32,13 @@ internal interface IStoreDirectory : IStateDirectory
 
     void Remove(string file);
 
+    /// <summary>
+    /// Creates an empty file that can grow to this size even on a full disk. If that fails, the file does not exist.
+    /// </summary>
+    void Allocate(string file, int size)
+    {
+    }
+
     /// <summary>Makes everything written to the file so far survive a power failure.</summary>
     string? Sync(string file);
 

@@ -10,14 +10,14 @@ namespace Serf.Cluster.Store;
 /// <param name="End">The position after the last event.</param>
 internal readonly record struct UnsavedProgress(ulong Time, ulong End)
 {
-    public string File => $"{FallbackDirectory.MarkerFile}-{Time}-{End}";
+    public string File => $"{UnsavedLog.File}-{Time}-{End}";
 
     /// <returns>Null if the directory has no such file.</returns>
     public static UnsavedProgress? Find(IStoreDirectory directory)
     {
         foreach (StoreFile file in directory.List())
         {
-            if (file.Name.Split('-') is [FallbackDirectory.MarkerFile, string first, string second]
+            if (file.Name.Split('-') is [UnsavedLog.File, string first, string second]
                 && long.TryParse(first, NumberStyles.None, CultureInfo.InvariantCulture, out long time)
                 && long.TryParse(second, NumberStyles.None, CultureInfo.InvariantCulture, out long end))
             {

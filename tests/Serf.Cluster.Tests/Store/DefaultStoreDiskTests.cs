@@ -71,7 +71,7 @@ public sealed class DefaultStoreDiskTests
     {
         Assert.Null(Open().Sync());
         Assert.False(Open().IsStale);
-        Assert.Null(_disk.Append(FallbackDirectory.MarkerFile, []));
+        Assert.Null(_disk.Append(UnsavedLog.File, []));
         Assert.True(Open().IsStale);
         Assert.True(Open().IsStale);
 
@@ -104,11 +104,119 @@ public sealed class DefaultStoreDiskTests
         Assert.Equal(5UL, StoreLoader.Open(disk, options, new ListLog(_log)).Since);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Events_from_a_full_disk_survive_restarts_in_its_reserve(bool losesPower)
+    {
+        EventStore store = Open();
+        Assert.Null(store.Arrive(1));
+        Assert.Null(store.Append([Event(1)], Now));
+        _disk.IsFull = true;
+        for (ulong time = 2; time <= 4; time++)
+        {
+            Assert.Null(store.Append([Event(time)], Now));
+            Assert.Null(store.Sync());
+            if (losesPower)
+            {
+                _disk.LosePower();
+            }
+
+            store = Open();
+            Assert.Equal((time, 0UL, 1UL, false), (store.End, store.UnsavedEnd, store.Since, store.IsStale));
+        }
+
+        _disk.IsFull = false;
+
+        Assert.Equal([1UL, 2, 3, 4], TimesIn(Open()));
+        Assert.DoesNotContain(_disk.List(), static file => file.Name.StartsWith("unsaved", StringComparison.Ordinal));
+        Assert.Equal([1UL, 2, 3, 4], TimesIn(Open()));
+    }
+
+    [Fact]
+    public void The_reserve_is_renewed_when_the_disk_has_room_again()
+    {
+        EventStore store = Open();
+        Assert.Null(store.Arrive(1));
+        _disk.IsFull = true;
+        Assert.Null(store.Append([Event(1)], Now));
+        _disk.IsFull = false;
+        Assert.Null(store.Sync());
+
+        _disk.IsFull = true;
+        Assert.Null(store.Append([Event(2)], Now));
+
+        Assert.Equal([1UL, 2], TimesIn(Open()));
+    }
+
+    [Fact]
+    public void An_event_that_a_power_failure_takes_from_the_reserve_can_be_fetched_again()
+    {
+        EventStore store = Open();
+        Assert.Null(store.Arrive(1));
+        _disk.IsFull = true;
+        Assert.Null(store.Append([Event(1)], Now));
+        Assert.Null(store.Sync());
+        long syncedSize = _disk.List().Single(static file => file.Name == UnsavedLog.File).Size;
+        Assert.Null(store.Append([Event(2)], Now));
+        Assert.Null(_disk.Truncate(UnsavedLog.File, syncedSize));
+
+        store = Open();
+
+        Assert.Equal((1UL, 1UL, false), (store.End, store.Since, store.IsStale));
+    }
+
+    [Fact]
+    public void The_reserve_of_release_3_0_opens()
+    {
+        const string Log =
+            "0300000012D941FF000000310000003B979E17011830303030303030303030303030303030303030302E6C6F67000E000000"
+            + "6586E422010080A0F1C2B13401046E6F74652F00000011C0CBAE011830303030303030303030303030303030303030302E69"
+            + "6473000100000000000000048E956BFB13638597C48504310000008BB8AC2501183030303030303030303030303030303030"
+            + "3030302E6C6F67160E000000CBF470A4010080A0F1C2B13402046E6F74652F000000307C3EAD011830303030303030303030"
+            + "303030303030303030302E696473140200000000000000048E956BFB1363858647EDF6";
+        Assert.Null(Open().Sync());
+        Assert.Null(_disk.Append(UnsavedLog.File, Convert.FromHexString(Log)));
+
+        Assert.Equal([1UL, 2], TimesIn(Open()));
+    }
+
+    [Fact]
+    public void A_torn_record_in_the_reserve_costs_no_other()
+    {
+        EventStore store = Open();
+        Assert.Null(store.Arrive(1));
+        _disk.IsFull = true;
+        Assert.Null(store.Append([Event(1)], Now));
+        Assert.Null(_disk.Append(UnsavedLog.File, [90, 0, 0, 0, 1, 2]));
+
+        Assert.Equal([1UL], TimesIn(Open()));
+    }
+
+    [Fact]
+    public void The_next_agent_refuses_the_events_that_have_outgrown_the_reserve()
+    {
+        EventStore store = Open();
+        Assert.Null(store.Arrive(1));
+        Assert.Null(store.Append([Event(1)], Now));
+        _disk.IsFull = true;
+        const ulong LastTime = 300;
+        for (ulong time = 2; time <= LastTime; time++)
+        {
+            Assert.Null(store.Append([new(time, ByteString.FromText("note"), new byte[8000], coalesce: false)], Now));
+        }
+
+        store = Open();
+
+        Assert.Equal([1UL], TimesIn(store));
+        Assert.Equal((LastTime + 1, LastTime), (store.Since, store.UnsavedEnd));
+    }
+
     [Fact]
     public void A_store_stays_stale_through_a_restart_on_a_disk_that_is_still_full()
     {
         Assert.Null(Open().Sync());
-        Assert.Null(_disk.Append(FallbackDirectory.MarkerFile, []));
+        Assert.Null(_disk.Append(UnsavedLog.File, []));
         _disk.IsFull = true;
         Assert.Null(Open().Sync());
 

@@ -16,7 +16,10 @@ internal sealed class StoreDisk(SimRandom random) : IStoreDirectory
     // By file, the bytes at its end that are not synced.
     private readonly SortedDictionary<string, int> _unsynced = new(StringComparer.Ordinal);
 
-    /// <summary>No file can grow.</summary>
+    // By file, the size up to which it can grow on a full disk.
+    private readonly Dictionary<string, int> _allocated = new(StringComparer.Ordinal);
+
+    /// <summary>No file can grow beyond the space that it owns. As in ext4, an empty file needs none.</summary>
     public bool IsFull { get; set; }
 
     public void LosePower()
@@ -34,7 +37,7 @@ internal sealed class StoreDisk(SimRandom random) : IStoreDirectory
 
     public string? Append(string file, ReadOnlySpan<byte> bytes)
     {
-        if (IsFull)
+        if (IsFull && !bytes.IsEmpty && SizeOf(file) + bytes.Length > _allocated.GetValueOrDefault(file))
         {
             return Full;
         }
@@ -47,12 +50,34 @@ internal sealed class StoreDisk(SimRandom random) : IStoreDirectory
 
     public string? Replace(string file, ReadOnlySpan<byte> content) => IsFull ? Full : Sync(file) ?? _files.Replace(file, content);
 
-    public string? Truncate(string file, long size) => Sync(file) ?? _files.Truncate(file, size);
+    public string? Truncate(string file, long size)
+    {
+        _allocated.Remove(file);
+        return Sync(file) ?? _files.Truncate(file, size);
+    }
 
-    public string? Move(string file, string newName) => Sync(file) ?? _files.Move(file, newName);
+    public string? Move(string file, string newName)
+    {
+        if (_allocated.Remove(file, out int size))
+        {
+            _allocated[newName] = size;
+        }
+
+        return Sync(file) ?? _files.Move(file, newName);
+    }
+
+    public void Allocate(string file, int size)
+    {
+        if (!IsFull)
+        {
+            _allocated[file] = size;
+            _ = _files.Append(file, []);
+        }
+    }
 
     public void Remove(string file)
     {
+        _allocated.Remove(file);
         _unsynced.Remove(file);
         _files.Remove(file);
     }
@@ -62,4 +87,6 @@ internal sealed class StoreDisk(SimRandom random) : IStoreDirectory
         _unsynced.Remove(file);
         return null;
     }
+
+    private long SizeOf(string file) => _files.Files.GetValueOrDefault(file)?.Length ?? 0;
 }

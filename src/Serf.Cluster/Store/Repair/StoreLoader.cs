@@ -17,15 +17,18 @@ internal static class StoreLoader
     /// them.</exception>
     public static EventStore Open(IStoreDirectory directory, StoreOptions options, ILog log)
     {
-        bool lacksEvents = StoreSalvage.Find(directory, FallbackDirectory.MarkerFile) is not null;
+        bool lacksEvents = StoreSalvage.Find(directory, UnsavedLog.File) is not null;
         UnsavedProgress? unsaved = UnsavedProgress.Find(directory);
+        bool isRecovered = false;
         if (options.IsDefault)
         {
-            directory = new FallbackDirectory(directory, log) { IsOpening = true };
+            FallbackDirectory opened = new(directory, log) { IsOpening = true };
+            isRecovered = opened.TryRecover();
+            directory = opened;
         }
 
         StoreHeader head = ReadHead(directory, options, log);
-        head.IsStale |= lacksEvents && unsaved is null;
+        head.IsStale |= lacksEvents && !isRecovered && unsaved is null;
         EventStore store = new(directory, options, head, OpenSegments(directory, head, log), log);
         if (lacksEvents || unsaved is not null)
         {
@@ -99,7 +102,7 @@ internal static class StoreLoader
         store.SkipUnsaved(unsaved);
         if (head.Write(directory) is null)
         {
-            directory.Remove(FallbackDirectory.MarkerFile);
+            directory.Remove(UnsavedLog.File);
             directory.Remove(unsaved.File);
         }
     }

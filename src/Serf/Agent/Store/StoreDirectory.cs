@@ -238,6 +238,19 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
         Libc.RemoveFile(PathOf(file));
     }
 
+    public void Allocate(string file, int size)
+    {
+        int descriptor = Libc.OpenFile(PathOf(file), Libc.OpenReadWrite | Libc.OpenCreate, FileMode);
+
+        // After a failure, the file may own the last free blocks.
+        if (descriptor >= 0 && Libc.AllocateFile(descriptor, size) != 0)
+        {
+            Libc.RemoveFile(PathOf(file));
+        }
+
+        Close(ref descriptor);
+    }
+
     public string? Sync(string file)
     {
         int error = Open(file, out int descriptor);

@@ -249,6 +249,14 @@ internal static unsafe partial class Libc
     /// <returns>0, or the error number.</returns>
     public static int CutFile(int descriptor, long size) => Outcome(TruncateDescriptor(descriptor, size));
 
+    /// <summary>Gives the file the disk space for this size, without making it longer.</summary>
+    /// <returns>0, or the error number.</returns>
+    public static int AllocateFile(int descriptor, long size)
+    {
+        const int KeepSize = 1;
+        return Outcome(Allocate(descriptor, KeepSize, 0, size));
+    }
+
     /// <returns>0, or the error number.</returns>
     public static int MoveFile(string from, string to)
     {
@@ -477,6 +485,9 @@ internal static unsafe partial class Libc
 
     [LibraryImport("libc", EntryPoint = "ftruncate", SetLastError = true)]
     private static partial int TruncateDescriptor(int descriptor, long size);
+
+    [LibraryImport("libc", EntryPoint = "fallocate", SetLastError = true)]
+    private static partial int Allocate(int descriptor, int mode, long offset, long size);
 
     [LibraryImport("libc", EntryPoint = "rename", SetLastError = true)]
     private static partial int Rename(byte* from, byte* to);
