@@ -36,9 +36,14 @@ public sealed class PageTests : BlackboxTest
     public void The_first_example_of_the_README_prints_what_it_says()
     {
         Require.Isolation();
-        Directory.CreateDirectory(PathOf("out"));
-        WriteProgram("out/serf", "#!/bin/sh\nexec serf \"$@\"\n");
         Follow("README.md", 4);
+    }
+
+    [Fact]
+    public void The_first_example_of_the_README_can_be_pasted_as_one_script()
+    {
+        Require.Isolation();
+        new Walkthrough(Path.Combine(Binaries.RepositoryRoot(), "README.md")).Paste(Folder);
     }
 
     [Fact]

@@ -82,6 +82,19 @@ public sealed partial class Walkthrough
         }
     }
 
+    /// <summary>Runs all commands as one script, so that nothing waits or repeats unless the page does.</summary>
+    /// <param name="folder">For the files of the page.</param>
+    public void Paste(string folder)
+    {
+        using PageShell shell = new(folder);
+        string expected = string.Concat(_steps.Select(step => step.Output));
+        string output = shell.Run(string.Concat(_steps.Select(step => step.Commands)));
+        if (Comparable(output) != Comparable(expected))
+        {
+            throw new InvalidOperationException($"The page prints\n{output}instead of\n{expected}");
+        }
+    }
+
     /// <summary>An agent is up before a reader has found the next command.</summary>
     private static void AwaitStart(string log) => Eventually.True(
         $"an agent writes {log}",
