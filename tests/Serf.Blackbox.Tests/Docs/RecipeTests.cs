@@ -115,6 +115,24 @@ public sealed partial class RecipeTests : BlackboxTest
     }
 
     [Fact]
+    public void The_receiver_queues_a_signed_web_hook_once_and_refuses_a_wrong_signature()
+    {
+        Require.Isolation("python3", "curl", "openssl");
+        Install("/etc/serf/handlers/hook", "#!/bin/sh\ncat >> hooks\n");
+        StartAgent(1, "n1", $"-event-store=events1 -config-file={Install("/etc/serf/hook.json")}");
+        AwaitMembers(1);
+        Run($"export HOOK_SECRET=sesame; python3 {Write("receiver.py", _page["receiver.py"])} 2> receiver.log &");
+        string send = _page["send-hook"];
+
+        Await($"(HOOK_SECRET=wrong\n{send.Replace("main", "forged", StringComparison.Ordinal)})", "401");
+        Await(send, "202");
+        Assert.Equal("202\n", Run(send));
+
+        Await("cat hooks", """{"ref": "main"}""");
+        Assert.Equal("1\n", Run("serf history -name=hook | grep -c 'from n1'"));
+    }
+
+    [Fact]
     public void HAProxy_follows_the_members()
     {
         Require.Isolation("haproxy", "curl", "pgrep", "python3");
