@@ -21,7 +21,7 @@ internal static class JobExcuses
         "a node crashes, or seems to: it freezes or loses its packets for several seconds | Other workers start its jobs again";
 
     private const string Survival =
-        "An accepted job runs until it succeeds or is given up, as long as one node that has it survives.";
+        "An accepted job runs until it succeeds or fails permanently, as long as one node that has it survives.";
 
     /// <summary>Its run had failed, and its node gave it back before the next try.</summary>
     public static readonly Excuse AgainAfterFailedRun =
@@ -57,7 +57,7 @@ internal static class JobExcuses
     public static readonly Excuse AgainAfterFalseVerdict = new(nameof(AgainAfterFalseVerdict), Manual, Crash, Jobs, 0.0001);
 
     public static readonly Excuse GivenUpAfterCrashes = new(
-        nameof(GivenUpAfterCrashes), Manual, "when three agents have died while they held it, the job is kept as *failed*",
+        nameof(GivenUpAfterCrashes), Manual, "when three agents have died while they held it, a job has *failed permanently*",
         Kills, 0.15);
 
     /// <summary>No machine that must have it on its disk runs any more.</summary>
