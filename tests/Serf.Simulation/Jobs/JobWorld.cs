@@ -580,6 +580,7 @@ internal sealed class JobWorld
     {
         See(JobCoveragePoint.LinksCut);
         TimeSpan time = Within(_random.Below(2) == 0 ? _second * 4 : _second * 30);
+        _cluster.NoteCut(_world.Now + time);
         foreach (Machine from in _machines)
         {
             foreach (Machine to in _machines.Where(to => to != from && isCut(from.Slot, to.Slot)))
