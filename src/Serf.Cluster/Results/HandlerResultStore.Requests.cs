@@ -75,14 +75,15 @@ internal sealed partial class HandlerResultStore : IHandlerResultStore
 
     public void Probe(EventId probe, Action<EventReport> found)
     {
-        NoteRequest();
         if (node.Results.Answerers.Find(one => one.Owns(probe)) is { } answerer)
         {
+            NoteRequest();
             answerer.Answer(
                 probe, this, answer => found(new(RunState.NotRun, answer is null ? [] : [answer], IsDurable)));
             return;
         }
 
+        // No run changes this answer, so the ends of runs need not wake the node for it.
         handlers.HasHandler(probe, exists =>
             found(new EventReport(exists ? RunState.NotRun : RunState.NoHandler, [], IsDurable)));
     }

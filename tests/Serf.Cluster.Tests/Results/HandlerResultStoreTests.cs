@@ -103,6 +103,17 @@ public sealed class HandlerResultStoreTests : ILocalHandlers, IHostClock, IStore
     }
 
     [Fact]
+    public void A_question_whether_a_name_has_a_handler_waits_for_no_run()
+    {
+        EventReport? report = null;
+
+        _store.Probe(HandlerProbe.For(ByteString.FromText("deploy"), isQuery: false), found => report = found);
+
+        Assert.Equal(RunState.NotRun, report?.State);
+        Assert.False(_store.IsAsked);
+    }
+
+    [Fact]
     public void An_awaited_event_of_this_node_needs_no_search_and_is_forgotten_like_others()
     {
         _store = new(new ClusterWorld(seed: 1).Add("n0", ClusterWorld.Plain).Serf, this, this, this, gate: null);
