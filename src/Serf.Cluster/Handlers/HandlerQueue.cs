@@ -281,6 +281,9 @@ internal sealed class HandlerQueue(string command, int depthMax) : Script(comman
     public HandlerInvocation Take(RunLine line) =>
         WithOptions(line == RunLine.Stored ? Source!.Begin() : Dequeue(line));
 
+    /// <summary>What <see cref="Take()"/> is likely to return after this run; null if no stored event waits.</summary>
+    public HandlerInvocation? GuessNext() => Stored?.Following is { } next ? WithOptions(next) : null;
+
     /// <summary>Moves the events that follow a run to <see cref="Prefetched"/>.</summary>
     /// <param name="source">That of the run.</param>
     /// <param name="mayStart">Whether an event could start at once.</param>

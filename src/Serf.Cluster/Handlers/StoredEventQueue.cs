@@ -106,6 +106,9 @@ internal sealed class StoredEventQueue : HandlerSource
     /// <summary>The next events, as far as they are in memory.</summary>
     public IEnumerable<HandlerInvocation> Waiting => _waiting;
 
+    /// <summary>The first of them, as its first run would be; null for none. It goes on waiting.</summary>
+    public HandlerInvocation? Following => _waiting.First?.Value is { } first ? first with { Source = this } : null;
+
     /// <summary>The store has further events that are not in memory.</summary>
     public bool IsBehind { get; private set; }
 

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Unicode;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Signing;
 using Serf.Formats.Json;
 using Serf.Linux.Interop;
 using Serf.Primitives;
@@ -20,11 +21,37 @@ internal sealed class UrlRequest(HandlerUrl url, HandlerEnvironment variables)
         $"POST {url.Target} HTTP/1.1\r\nHost: {url.Authority}\r\nUser-Agent: Serf.Native/{ProgramVersion.Text}\r\n"
         + "ce-specversion: 1.0\r\nce-source: /serf\r\n");
 
+    private readonly ByteBuffer _prepared = new();
+
+    // What that request was written from. An event's admission can change while it waits.
+    private (HandlerInvocation? Invocation, Admission? Admission) _preparedFor;
+
     // A member event has no ID of its own. It keeps this one while it is repeated.
     private (SerfEvent? Event, string Id) _lastMembers;
 
+    /// <summary>Writes a request in advance. <see cref="TryWrite"/> uses it only for an equal invocation.</summary>
+    /// <param name="invocation">Null only drops the last such request.</param>
+    public void Prepare(HandlerInvocation? invocation)
+    {
+        _prepared.Dispose();
+        Admission? admission = invocation?.Event.Admission;
+        _preparedFor = invocation is not null && TryBuild(invocation, _prepared) ? (invocation, admission) : default;
+    }
+
     /// <returns>False if a name or a tag has a NUL byte, with which a script would not run either.</returns>
     public bool TryWrite(HandlerInvocation invocation, ByteBuffer output)
+    {
+        if (_preparedFor != (invocation, invocation.Event.Admission))
+        {
+            return TryBuild(invocation, output);
+        }
+
+        _prepared.MoveTo(output);
+        _preparedFor = default;
+        return true;
+    }
+
+    private bool TryBuild(HandlerInvocation invocation, ByteBuffer output)
     {
         if (!variables.TryBuild(invocation))
         {

@@ -131,6 +131,7 @@ internal sealed class UrlWorker : IWorker
     // A server with one thread would wait for the first request, and serve nobody else.
     public void OnIdle(long now)
     {
+        _writer.Prepare(null);
         if (_connection.IsOpen && !_isUsed)
         {
             Disconnect();
@@ -275,6 +276,9 @@ internal sealed class UrlWorker : IWorker
     {
         _response = new ResponseReader();
         Send();
+
+        // While the application works. After its response, it would wait for this.
+        _writer.Prepare(_queue.GuessNext());
     }
 
     // After an error, the response may still be there: a server can refuse a request without reading it.

@@ -283,6 +283,46 @@ public sealed class UrlWorkerTests : StoredHandlerFixture
     }
 
     [Fact]
+    public void Each_request_of_a_backlog_has_its_own_event_and_attempt()
+    {
+        using MockApplication application = new();
+        Configure("user,retries:1=" + application.Url);
+        Send(4);
+        Until(() => Runner.List() is [{ Waiting: 4, Outage: not null }], "the backlog");
+
+        application.Listen(static request =>
+            request.Write(request.Number == 2 ? "HTTP/1.1 503 \r\nContent-Length: 0\r\n\r\n" : MockApplication.Ok));
+
+        Until(() => application.Requests.Length == 5, "all requests");
+        Assert.Equal(
+            [("0", "1", "1"), ("1", "2", "1"), ("1", "2", "2"), ("2", "3", "1"), ("3", "4", "1")],
+            application.Requests.Select(static one => (one.Body, one["Serf-User-Ltime"], one["Serf-Event-Attempt"])));
+    }
+
+    [Fact]
+    public void An_event_that_waits_during_a_reload_is_sent_with_the_new_secret()
+    {
+        using MockApplication application = new();
+        using SemaphoreSlim answers = new(0);
+        ConfigureWithSecret("old", application.Url);
+        Send(2);
+        Until(() => Runner.List() is [{ Waiting: 2, Outage: not null }], "the backlog");
+        application.Listen(request =>
+        {
+            answers.Wait();
+            request.Write(MockApplication.Ok);
+        });
+        Until(() => application.Requests.Length == 1, "the first request");
+
+        ConfigureWithSecret("new", application.Url);
+        _ = Runner.Ask();
+        answers.Release(2);
+
+        Until(() => application.Requests.Length == 2, "the second request");
+        Assert.Equal(["Bearer old", "Bearer new"], application.Requests.Select(static one => one["Authorization"]));
+    }
+
+    [Fact]
     public void A_secret_of_two_lines_is_refused() =>
         Assert.Throws<SerfException>(() => ConfigureWithSecret("sesame\nEvil: 1", "http://127.0.0.1:1/"));
 
