@@ -50,7 +50,9 @@ internal sealed class OnceWorld
             .Select(static machine => machine.Agent!.Host));
         _blocked = new BlockedChanges(_cluster);
         int voterCount = 3 + _random.Below(5);
-        _of = _random.Happens(0.25) ? voterCount : 0;
+
+        // Default stores do not vote beside configured ones, so an operator would not count them.
+        _of = _random.Happens(0.25) && _cluster.DefaultStores.Share is 0 or 1 ? voterCount : 0;
         _reapsSoon = _random.Happens(0.3);
         _lifetime = _random.Below(10) switch
         {
