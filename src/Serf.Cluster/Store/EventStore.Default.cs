@@ -47,5 +47,8 @@ internal sealed partial class EventStore
             TimeMax = Math.Max(TimeMax, unsaved.Time);
             _head.Since = HasPast ? TimeMax + 1 : 0;
         }
+
+        // The events from its log may lose that log before this agent adds any.
+        Fallback?.Record(new UnsavedProgress(TimeMax, End));
     }
 }

@@ -44,13 +44,11 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
     public bool HasEnded { get; set; }
 
     /// <summary>Takes over the changes that the last agent could not save.</summary>
-    /// <returns>False if it has left none, or not all.</returns>
-    public bool TryRecover()
+    public void Recover()
     {
-        bool isRecovered = _unsaved.TryReplay(Rewrite, file => _changed[file] = null);
-        _lacksProgress = !isRecovered && _marked is null && StoreSalvage.Find(disk, UnsavedLog.File) is not null;
+        _unsaved.Replay(Rewrite, file => _changed[file] = null);
+        _lacksProgress = _marked is null && StoreSalvage.Find(disk, UnsavedLog.File) is not null;
         _unsaved.Reserve();
-        return isRecovered;
 
         void Rewrite(string file, int offset, ReadOnlySpan<byte> bytes)
         {
@@ -211,13 +209,20 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
         if (!HasEnded)
         {
             _progress = progress;
-            Mark(progress);
+            Mark();
         }
     }
 
-    private void Mark(UnsavedProgress progress)
+    private void Mark()
     {
-        if (Error is null || _marked == progress || (_marked is null && (_unsaved.IsWhole || _lacksProgress)))
+        // The next agent need not refuse the events that the log has.
+        UnsavedProgress progress = _marked ?? default;
+        if (!_unsaved.IsWhole)
+        {
+            progress = new(Math.Max(progress.Time, _progress.Time), Math.Max(progress.End, _progress.End));
+        }
+
+        if (Error is null || _marked == progress || _lacksProgress)
         {
             return;
         }
@@ -266,7 +271,7 @@ internal sealed class FallbackDirectory(IStoreDirectory disk, ILog log) : IStore
         }
 
         _unlogged.Clear();
-        Mark(_marked ?? _progress);
+        Mark();
     }
 
     // What the start has put off is written before any other change.

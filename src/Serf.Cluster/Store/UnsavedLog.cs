@@ -22,7 +22,6 @@ internal sealed class UnsavedLog(IStoreDirectory disk)
     public const int SizeMax = 2 * 1024 * 1024;
 
     // The kinds of records. A new format of the log takes new kinds.
-    private const byte BeginKind = 0;
     private const byte WriteKind = 1;
     private const byte RemoveKind = 2;
 
@@ -38,12 +37,11 @@ internal sealed class UnsavedLog(IStoreDirectory disk)
     public bool IsWhole => _size is not null;
 
     /// <summary>Passes on the changes that the last agent has left.</summary>
-    /// <returns>False if the log lacks them, or there is none.</returns>
-    public bool TryReplay(WriteReader write, Action<string> remove)
+    public void Replay(WriteReader write, Action<string> remove)
     {
         if (StoreSalvage.Find(disk, File) is not { Size: > 0 and <= SizeMax } found)
         {
-            return false;
+            return;
         }
 
         using ByteBuffer content = new();
@@ -74,8 +72,6 @@ internal sealed class UnsavedLog(IStoreDirectory disk)
         {
             _ = disk.Truncate(File, content.Length - rest.Length);
         }
-
-        return rest.Length < content.Length;
     }
 
     /// <summary>The disk works, and may fill later.</summary>
@@ -88,13 +84,6 @@ internal sealed class UnsavedLog(IStoreDirectory disk)
         if (_size is null && (disk.Move(ReserveFile, File) is null || disk.Append(File, []) is null))
         {
             _size = 0;
-        }
-
-        // An empty file would say that changes are missing.
-        if (_size == 0)
-        {
-            Add(BeginKind, "", 0, []);
-            Sync();
         }
     }
 

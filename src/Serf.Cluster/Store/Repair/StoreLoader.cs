@@ -19,16 +19,15 @@ internal static class StoreLoader
     {
         bool lacksEvents = StoreSalvage.Find(directory, UnsavedLog.File) is not null;
         UnsavedProgress? unsaved = UnsavedProgress.Find(directory);
-        bool isRecovered = false;
         if (options.IsDefault)
         {
             FallbackDirectory opened = new(directory, log) { IsOpening = true };
-            isRecovered = opened.TryRecover();
+            opened.Recover();
             directory = opened;
         }
 
         StoreHeader head = ReadHead(directory, options, log);
-        head.IsStale |= lacksEvents && !isRecovered && unsaved is null;
+        head.IsStale |= lacksEvents && unsaved is null;
         EventStore store = new(directory, options, head, OpenSegments(directory, head, log), log);
         if (lacksEvents || unsaved is not null)
         {
