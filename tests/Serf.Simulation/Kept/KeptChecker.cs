@@ -102,8 +102,10 @@ internal sealed class KeptChecker(SimCluster cluster, KeptSubject subject, KeptR
     private bool ShowsRun(SimAgent agent) => subject.TagOf(agent).Length > 0 || agent.ShowsFailureOf(subject.Name);
 
     // A repeat of the version runs only its check. A later batch without a check replaces that verdict.
+    // A check that has ended with its agent has no verdict.
     private bool HasFailedCheck(Machine machine) =>
         machine.Runs.FindLast(run => run.Event.Name == subject.Name) is { Invocation.IsCheck: true, HasSucceeded: false } check
+        && (check.HasExited || !check.Agent.IsKilled)
         && check.Event.Keep!.Serial >= runs.LastBatchOn(machine)?.Serial;
 
     private List<SimRun?> LastRunsOn(Machine machine) =>
