@@ -213,6 +213,23 @@ public sealed class DefaultStoreDiskTests
     }
 
     [Fact]
+    public void Agents_without_events_keep_the_progress_of_the_last_one_that_had_any()
+    {
+        MemoryDirectory disk = new();
+        StoreOptions options = new() { Node = ByteString.FromText("web1"), IsDefault = true };
+        EventStore store = StoreLoader.Open(disk, options, new ListLog(_log));
+        Assert.Null(store.Arrive(1));
+        Assert.Null(store.Sync());
+        disk.Capacity = disk.List().Sum(static file => file.Size);
+        Assert.Null(store.Append([Event(1), Event(2)], Now));
+
+        for (int start = 0; start < 3; start++)
+        {
+            Assert.Equal(3UL, StoreLoader.Open(disk, options, new ListLog(_log)).Since);
+        }
+    }
+
+    [Fact]
     public void A_store_stays_stale_through_a_restart_on_a_disk_that_is_still_full()
     {
         Assert.Null(Open().Sync());

@@ -131,6 +131,35 @@ public sealed class StartCutoffTests
     }
 
     [Fact]
+    public void A_seed_that_keeps_its_name_does_not_make_the_events_of_its_former_machine_new()
+    {
+        SerfHost seed = Start("seed");
+        SerfHost behind = Start("behind");
+        SerfHost member = Start("member");
+        Join(behind, seed);
+        Join(member, seed);
+        Send(seed, "first");
+        Send(seed, "second");
+        _world.Kill(behind);
+        Send(seed, "old");
+        Send(seed, "last");
+        _world.Run(20);
+        _world.Kill(member);
+        _world.Kill(seed);
+        _machines["seed"] = _machines["seed"] with { Folder = new() };
+        seed = Start("seed");
+        SerfHost added = Start("new");
+        Join(added, seed);
+        Send(seed, "fresh");
+
+        Join(Start("behind"), seed);
+        Join(Start("member"), seed);
+        _world.Run(90);
+
+        Assert.Equal(["fresh"], NamesOn(added));
+    }
+
+    [Fact]
     public void A_known_sender_whose_clock_is_set_back_for_a_while_loses_no_event()
     {
         SerfHost seed = Start("seed");

@@ -164,7 +164,7 @@ internal sealed class StoredDelivery
             Cutoff.MeetOlder(digest, now);
         }
 
-        Cutoff.RecordClocks(EventOrigin.HashOf(digest.Node.Span), digest.WallTime, clusterTime, now);
+        Cutoff.RecordClock(EventOrigin.HashOf(digest.Node.Span), digest.WallTime, now);
     }
 
     /// <summary>The node has met a peer for the first time since its start.</summary>
@@ -193,7 +193,7 @@ internal sealed class StoredDelivery
             userEvent.Origin = userEvent.Origin with { Class = _node.Queues.ClassOf(userEvent) };
         }
 
-        Cutoff.RecordClocks(userEvent.Origin.Sender, userEvent.Origin.SentAt, userEvent.LamportTime, now);
+        Cutoff.RecordClock(userEvent.Origin.Sender, userEvent.Origin.SentAt, now);
         if (CatchUp.IsReplaying)
         {
             CatchUp.ReleaseUntil(userEvent.LamportTime, now);

@@ -204,12 +204,7 @@ internal sealed class EventFetcher(
 
     private void Add(List<UserEvent> events, ClusterMember member, Instant now)
     {
-        if (events.FindAll(cutoff.Excludes) is [_, ..] excluded)
-        {
-            writer.Run(store => store.KeepForPeers(excluded));
-            Node.Observer.OnEventsSkipped(excluded, now);
-        }
-
+        List<UserEvent> excluded = [];
         List<UserEvent> update = [];
         int size = 0;
         foreach (UserEvent userEvent in events)
@@ -219,8 +214,9 @@ internal sealed class EventFetcher(
             eventState.FetchedUntil = Math.Max(eventState.FetchedUntil, userEvent.LamportTime + 1);
             eventState.Missed.RecordArrival(userEvent.LamportTime);
             bool isNew = eventState.Offer(userEvent) == EventVerdict.New;
-            if (cutoff.Excludes(userEvent))
+            if (cutoff.Excludes(userEvent, reorderBuffer.LastOf(userEvent.Origin.Sender)))
             {
+                excluded.Add(userEvent);
                 reorderBuffer.Record(userEvent);
                 continue;
             }
@@ -232,6 +228,12 @@ internal sealed class EventFetcher(
             }
 
             reorderBuffer.Add(userEvent, now);
+        }
+
+        if (excluded.Count > 0)
+        {
+            writer.Run(store => store.KeepForPeers(excluded));
+            Node.Observer.OnEventsSkipped(excluded, now);
         }
 
         bool isLarge = update.Count > 1 && size > SpreadSizeMax;

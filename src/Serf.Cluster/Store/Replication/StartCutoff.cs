@@ -22,9 +22,13 @@ internal sealed class StartCutoff(
     // After a restart of several nodes, those that know the most may come last.
     private static readonly TimeSpan _returnTime = TimeSpan.FromMinutes(10);
 
-    private readonly Dictionary<uint, Sender> _senders = [];
+    // By sender, the highest Lamport time of an excluded event.
+    private readonly Dictionary<uint, ulong> _excludedTimes = [];
 
-    // This node's start by the wall clock of the peer that may have been behind; null if there was none.
+    // This node's start by the wall clock of each sender, so that a wrong clock excludes no new event.
+    private readonly Dictionary<uint, long> _startBySender = [];
+
+    // The same by the clock of the peer that may have been behind; null if there was none.
     private long? _startByPeer;
     private Instant _startedAt;
     private bool _isNew;
@@ -73,18 +77,18 @@ internal sealed class StartCutoff(
         }
     }
 
-    /// <summary>A live event or a digest has shown the clocks of a sender.</summary>
-    public void RecordClocks(uint sender, long wallTime, ulong lamportTime, Instant now)
+    /// <param name="wallTime">A time that the sender's clock has reached.</param>
+    public void RecordClock(uint sender, long wallTime, Instant now)
     {
-        bool isKnown = _senders.TryGetValue(sender, out Sender known);
-        if (_startByPeer is not null && wallTime > 0 && (isKnown || _senders.Count < SenderCountMax))
+        if (_startByPeer is not null && wallTime > 0 && _startBySender.Count < SenderCountMax)
         {
-            ulong newFrom = isKnown ? Math.Min(known.NewFrom, lamportTime) : lamportTime;
-            _senders[sender] = new Sender(StartBy(wallTime, now), newFrom);
+            _startBySender[sender] = StartBy(wallTime, now);
         }
     }
 
-    public bool Excludes(UserEvent fetched)
+    /// <summary>Call this once for each fetched event, in their order.</summary>
+    /// <param name="lastTime">The Lamport time of the sender's last event that this node has stored or skipped.</param>
+    public bool Excludes(UserEvent fetched, ulong lastTime)
     {
         // A new node gets its share of the waiting work. Copies have a cutoff of their own.
         EventOrigin origin = fetched.Origin;
@@ -94,14 +98,15 @@ internal sealed class StartCutoff(
             return false;
         }
 
-        bool isKnown = _senders.TryGetValue(origin.Sender, out Sender sender);
-        if (isKnown && fetched.LamportTime >= sender.NewFrom)
+        // What follows a new event is new, even if the sender's clock was set back.
+        ulong excludedTime = _excludedTimes.GetValueOrDefault(origin.Sender);
+        if (lastTime > excludedTime && origin.PreviousTime == lastTime)
         {
             return false;
         }
 
         long sentAt = origin.IsKnown ? origin.SentAt : fetched.AcceptedAt;
-        long start = isKnown ? sender.Start : startByPeer;
+        long start = _startBySender.GetValueOrDefault(origin.Sender, startByPeer);
 
         // This node's clock may have been set back between its agents.
         if (_earlierMilliseconds is not null)
@@ -109,13 +114,19 @@ internal sealed class StartCutoff(
             start = Math.Min(start, startByPeer);
         }
 
-        return sentAt < start - MarginMilliseconds;
+        if (sentAt >= start - MarginMilliseconds)
+        {
+            return false;
+        }
+
+        if (excludedTime > 0 || _excludedTimes.Count < SenderCountMax)
+        {
+            _excludedTimes[origin.Sender] = Math.Max(excludedTime, fetched.LamportTime);
+        }
+
+        return true;
     }
 
     private long StartBy(long wallTime, Instant now) =>
         wallTime - (long)(now - _startedAt).TotalMilliseconds - (_earlierMilliseconds ?? 0);
-
-    /// <param name="Start">This node's start by the sender's wall clock, which may be wrong.</param>
-    /// <param name="NewFrom">Its events from this Lamport time on are new, even if its wall clock is set back.</param>
-    private readonly record struct Sender(long Start, ulong NewFrom);
 }
