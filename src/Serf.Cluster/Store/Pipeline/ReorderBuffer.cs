@@ -112,6 +112,12 @@ internal sealed class ReorderBuffer(UserEventState eventState, StoreWriter write
         uint sender = userEvent.Origin.Sender;
         if (IsReady(userEvent))
         {
+            // A new node's first state exchange raises its cutoff, which also ends the wait of earlier events.
+            if (_waiting.GetValueOrDefault(sender)?.First.LamportTime < userEvent.LamportTime)
+            {
+                Release(sender);
+            }
+
             Keep(userEvent);
             return;
         }
