@@ -193,7 +193,7 @@ internal sealed class StoredDelivery
             userEvent.Origin = userEvent.Origin with { Class = _node.Queues.ClassOf(userEvent) };
         }
 
-        Cutoff.RecordClock(userEvent.Origin.Sender, userEvent.Origin.SentAt, now);
+        Cutoff.RecordLive(userEvent, now);
         if (CatchUp.IsReplaying)
         {
             CatchUp.ReleaseUntil(userEvent.LamportTime, now);

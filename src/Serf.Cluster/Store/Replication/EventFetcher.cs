@@ -214,7 +214,7 @@ internal sealed class EventFetcher(
             eventState.FetchedUntil = Math.Max(eventState.FetchedUntil, userEvent.LamportTime + 1);
             eventState.Missed.RecordArrival(userEvent.LamportTime);
             bool isNew = eventState.Offer(userEvent) == EventVerdict.New;
-            if (cutoff.Excludes(userEvent, reorderBuffer.LastOf(userEvent.Origin.Sender)))
+            if (cutoff.Excludes(userEvent))
             {
                 excluded.Add(userEvent);
                 reorderBuffer.Record(userEvent);

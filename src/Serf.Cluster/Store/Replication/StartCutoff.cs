@@ -15,6 +15,7 @@ internal sealed class StartCutoff(
     NodeContext node, UserEventState eventState, bool hadPast, FirstStart? earlier, Action<FirstStart> save)
 {
     private const int SenderCountMax = 16384;
+    private const int NewEventCountMax = 4096;
 
     // For clocks that nobody has compared.
     private const long MarginMilliseconds = 1000;
@@ -22,8 +23,8 @@ internal sealed class StartCutoff(
     // After a restart of several nodes, those that know the most may come last.
     private static readonly TimeSpan _returnTime = TimeSpan.FromMinutes(10);
 
-    // By sender, the highest Lamport time of an excluded event.
-    private readonly Dictionary<uint, ulong> _excludedTimes = [];
+    // Recent events from after the start. Their successors are new too, even if the sender's clock is set back.
+    private readonly HashSet<(uint Sender, ulong Time)> _newEvents = [];
 
     // This node's start by the wall clock of each sender, so that a wrong clock excludes no new event.
     private readonly Dictionary<uint, long> _startBySender = [];
@@ -86,26 +87,30 @@ internal sealed class StartCutoff(
         }
     }
 
-    /// <summary>Call this once for each fetched event, in their order.</summary>
-    /// <param name="lastTime">The Lamport time of the sender's last event that this node has stored or skipped.</param>
-    public bool Excludes(UserEvent fetched, ulong lastTime)
+    public void RecordLive(UserEvent live, Instant now)
+    {
+        // A sender that has restarted may gossip its last events again.
+        _ = IsOld(live);
+        RecordClock(live.Origin.Sender, live.Origin.SentAt, now);
+    }
+
+    /// <summary>Call this for each fetched event, in their order.</summary>
+    public bool Excludes(UserEvent fetched)
     {
         // A new node gets its share of the waiting work. Copies have a cutoff of their own.
-        EventOrigin origin = fetched.Origin;
-        if (_startByPeer is not { } startByPeer || !fetched.IsPlain || origin.Class == EventClass.Job
-            || origin.FirstTime > 0)
+        return IsOld(fetched) && fetched is { IsPlain: true, Origin: { Class: not EventClass.Job, FirstTime: 0 } };
+    }
+
+    // Remembers the event if it is new.
+    private bool IsOld(UserEvent userEvent)
+    {
+        if (_startByPeer is not { } startByPeer)
         {
             return false;
         }
 
-        // What follows a new event is new, even if the sender's clock was set back.
-        ulong excludedTime = _excludedTimes.GetValueOrDefault(origin.Sender);
-        if (lastTime > excludedTime && origin.PreviousTime == lastTime)
-        {
-            return false;
-        }
-
-        long sentAt = origin.IsKnown ? origin.SentAt : fetched.AcceptedAt;
+        EventOrigin origin = userEvent.Origin;
+        long sentAt = origin.IsKnown ? origin.SentAt : userEvent.AcceptedAt;
         long start = _startBySender.GetValueOrDefault(origin.Sender, startByPeer);
 
         // This node's clock may have been set back between its agents.
@@ -114,17 +119,18 @@ internal sealed class StartCutoff(
             start = Math.Min(start, startByPeer);
         }
 
-        if (sentAt >= start - MarginMilliseconds)
+        if (sentAt < start - MarginMilliseconds && !_newEvents.Contains((origin.Sender, origin.PreviousTime)))
         {
-            return false;
+            return true;
         }
 
-        if (excludedTime > 0 || _excludedTimes.Count < SenderCountMax)
+        if (_newEvents.Count >= NewEventCountMax)
         {
-            _excludedTimes[origin.Sender] = Math.Max(excludedTime, fetched.LamportTime);
+            _newEvents.Clear();
         }
 
-        return true;
+        _newEvents.Add((origin.Sender, userEvent.LamportTime));
+        return false;
     }
 
     private long StartBy(long wallTime, Instant now) =>
