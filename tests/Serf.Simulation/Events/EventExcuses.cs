@@ -32,6 +32,11 @@ internal static class EventExcuses
         nameof(EventBeforeFirstProgress), "docs/event-handlers.md",
         "A new handler receives only the events that arrive from then on.", NewMachines, 0.02);
 
+    /// <summary>A client has asked for a retry, and the result was only in the memory of an earlier agent.</summary>
+    public static readonly Excuse RetryWithoutResult = new(
+        nameof(RetryWithoutResult), "docs/protocol/failed-events.md",
+        "A handler does run again if a kill or a full disk has taken its only result.", NodeExcuses.Runs, 0.001);
+
     /// <summary>The node's clock is wrong, and that of a later event's signer agrees. It counts for each run.</summary>
     public static readonly Excuse EventBetweenWrongClocks = new(
         nameof(EventBetweenWrongClocks), "docs/protocol/signatures.md",

@@ -145,6 +145,12 @@ internal sealed class EventRunChecker(SimCluster cluster, ArrivalRecord arrivals
         List<SimRun> earlier = run.Machine.Runs.FindAll(other => other.Handler == run.Handler);
         List<SimRun> successes =
             earlier.FindAll(other => other.HasSucceeded && other.SeenAt != Instant.Never && other.IsOf(send));
+        if (run.Invocation.IsRepeat
+            && successes.RemoveAll(other => other.Agent != run.Agent && run.Machine.DiskFullUntil >= other.SeenAt) > 0)
+        {
+            Excuses.Use(EventExcuses.RetryWithoutResult);
+        }
+
         SimHost host = run.Agent.Host;
         host.Require(send.IsForged || !send.IsFor(run.Machine) ? $"{run.Handler} runs for {send}, and must not" : null);
         host.Require(earlier.Exists(static other => other.IsAlive) ? $"two runs of {run.Handler} overlap" : null);
