@@ -164,6 +164,12 @@ internal sealed class StoredDelivery
             Cutoff.MeetOlder(digest, now);
         }
 
+        if (digest.Lineages.Count > 0
+            && Writer.Lineages.TrueForAll(own => digest.Lineages.Exists(lineage => lineage.Id == own.Id)))
+        {
+            Cutoff.MeetMember(digest, clusterTime);
+        }
+
         Cutoff.RecordClock(EventOrigin.HashOf(digest.Node.Span), digest.WallTime, now);
     }
 

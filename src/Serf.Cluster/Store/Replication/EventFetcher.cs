@@ -234,6 +234,10 @@ internal sealed class EventFetcher(
         {
             writer.Run(store => store.KeepForPeers(excluded));
             Node.Observer.OnEventsSkipped(excluded, now);
+            Node.ThrottledLog.Write(
+                now,
+                LogLevel.Info,
+                $"serf: Skipping {excluded.Count} user events that were sent before this node's first start");
         }
 
         bool isLarge = update.Count > 1 && size > SpreadSizeMax;

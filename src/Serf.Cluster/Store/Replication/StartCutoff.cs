@@ -34,6 +34,9 @@ internal sealed class StartCutoff(
     private Instant _startedAt;
     private bool _isNew;
 
+    // Events from this Lamport time on are new, whatever the wall clocks say.
+    private ulong _newFrom = ulong.MaxValue;
+
     // The time from an earlier agent's start to this one's; null if this agent is the first.
     private long? _earlierMilliseconds;
 
@@ -62,7 +65,7 @@ internal sealed class StartCutoff(
         _isNew = true;
         if (peer is { MayBeBehind: true })
         {
-            _earlierMilliseconds = null;
+            (_earlierMilliseconds, _newFrom) = (null, ulong.MaxValue);
             _startByPeer = StartBy(peer.WallTime, now);
             save(new FirstStart(StartBy(node.WallTime, now), _startByPeer.Value));
         }
@@ -76,6 +79,21 @@ internal sealed class StartCutoff(
         {
             Arrive(peer, now);
         }
+    }
+
+    /// <summary>The peer has all lineages of this node.</summary>
+    /// <param name="clusterTime">Its event clock.</param>
+    public void MeetMember(StoreDigest peer, ulong clusterTime)
+    {
+        // Release 2.0 has no ID, and does not say whether it may be behind.
+        if (_startByPeer is null || peer.MayBeBehind || peer.StoreId == 0 || _newFrom != ulong.MaxValue)
+        {
+            return;
+        }
+
+        // The next agent would not know this time, and must lose no event to a wrong clock either.
+        _newFrom = clusterTime;
+        save(default);
     }
 
     /// <param name="wallTime">A time that the sender's clock has reached.</param>
@@ -104,14 +122,19 @@ internal sealed class StartCutoff(
     // Remembers the event if it is new.
     private bool IsOld(UserEvent userEvent)
     {
-        if (_startByPeer is not { } startByPeer)
+        if (_startByPeer is not { } startByPeer || userEvent.LamportTime >= _newFrom)
         {
             return false;
         }
 
         EventOrigin origin = userEvent.Origin;
         long sentAt = origin.IsKnown ? origin.SentAt : userEvent.AcceptedAt;
-        long start = _startBySender.GetValueOrDefault(origin.Sender, startByPeer);
+
+        // One clock that is ahead must not make new events seem old.
+        long ownStart = StartBy(node.WallTime, node.Swim.Now);
+        long start = _startBySender.TryGetValue(origin.Sender, out long startBySender)
+            ? Math.Min(startBySender, Math.Max(ownStart, startByPeer))
+            : Math.Min(ownStart, startByPeer);
 
         // This node's clock may have been set back between its agents.
         if (_earlierMilliseconds is not null)
